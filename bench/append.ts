@@ -21,7 +21,7 @@ import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { ended } from '../src/chaos/processes/process.ts'
+import { waitForProcessExit } from '../src/chaos/processes/process.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { prepareThreads } from '../src/env/node/threads.ts'
 import { commandLine } from '../harness/command-line.ts'
@@ -93,7 +93,7 @@ try {
   const [p50, p99] = [0.5, 0.99].map((q) => sorted[Math.floor(q * sorted.length)]?.toFixed(1))
   console.log(`${Math.round(appends / seconds)} appends/s; produce p50 ${p50} ms, p99 ${p99} ms`)
 } finally {
-  const exits = children.map((child) => ended(child))
+  const exits = children.map((child) => waitForProcessExit(child))
   for (const child of children) child.kill('SIGKILL')
   await Promise.all(exits)
   rmSync(directory, { recursive: true, force: true })

@@ -61,7 +61,7 @@ export function isFigure(name: string): name is FigureName {
   return Object.hasOwn(figureKinds, name)
 }
 
-export function figureText(name: FigureName, value: number): string {
+export function formatFigure(name: FigureName, value: number): string {
   const { digits, unit } = figureKinds[name]
   return `${value.toFixed(digits)} ${unit}`
 }

@@ -4,7 +4,7 @@
 // width is time, and colour shows the module of src/. To explore a profile interactively, open it in Chrome's DevTools.
 
 import { readFileSync, writeFileSync } from 'node:fs'
-import { escaped } from './plot.ts'
+import { escapeXml } from './plot.ts'
 
 /** V8's .cpuprofile format. Times are in microseconds. */
 export interface CpuProfile {
@@ -69,7 +69,7 @@ export function flameGraph(profile: CpuProfile, title: string, leaveOutSeconds =
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">`,
     '<style>text { font: 11px monospace; fill: #111 } .head { font: 14px sans-serif; fill: #6b7280 }</style>',
-    `<text class="head" x="4" y="15">${escaped(title)}, ${(root.us / 1e6).toFixed(1)} s of processor time</text>`,
+    `<text class="head" x="4" y="15">${escapeXml(title)}, ${(root.us / 1e6).toFixed(1)} s of processor time</text>`,
     legend(rooms, root.us),
     ...boxes,
     '</svg>',
@@ -127,8 +127,8 @@ interface Place {
 function box({ name, room }: Frame, { x, width, depth, share }: Place): string {
   const y = TOP + depth * ROW
   const text = name.slice(0, Math.floor((width - 4) / CHARACTER_WIDTH))
-  const label = width < TEXT_WIDTH_MIN ? '' : `<text x="${(x + 2).toFixed(1)}" y="${y + 12}">${escaped(text)}</text>`
-  const about = `<title>${escaped(name)} (${room}), ${(share * 100).toFixed(1)} %</title>`
+  const label = width < TEXT_WIDTH_MIN ? '' : `<text x="${(x + 2).toFixed(1)}" y="${y + 12}">${escapeXml(text)}</text>`
+  const about = `<title>${escapeXml(name)} (${room}), ${(share * 100).toFixed(1)} %</title>`
   return (
     `<g>${about}<rect x="${x.toFixed(1)}" y="${y}" width="${(width - 0.5).toFixed(1)}" height="${ROW - 1}" ` +
     `fill="${colourOf(room)}" fill-opacity="0.75"/>${label}</g>`

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { Program } from '../harness/program.ts'
 import { waitFor } from '../harness/wait.ts'
 import { CHRONIK } from '../harness/paths.ts'
-import { PORTS } from '../src/chaos/processes/nodes.ts'
+import { PORTS_PER_CLUSTER } from '../src/chaos/processes/nodes.ts'
 import { runOk, sleep } from '../src/chaos/processes/process.ts'
 import { listTopics } from '../src/client/admin/topics.ts'
 import { findOffsets } from '../src/client/partition-offsets.ts'
@@ -15,10 +15,10 @@ import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { startMirrorMaker } from '../harness/kafka/mirror-maker.ts'
 import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { drive } from './clients/driver.ts'
+import { runLoadDriver } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
 import { killChildren, machineLine, sampleProcess } from './machine.ts'
-import { Stage } from './stage.ts'
+import { BenchCluster } from './stage.ts'
 import type { SystemName } from './systems/systems.ts'
 
 const { values: given, positionals } = commandLine(import.meta.filename, {
@@ -30,12 +30,12 @@ const RECORD_BYTES = 1000
 const TIMEOUT_MS = 600_000
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-link-bench-'))
 
-async function withSystem(system: SystemName, use: (stage: Stage) => Promise<void>): Promise<void> {
-  const stage = new Stage({
+async function withSystem(system: SystemName, use: (stage: BenchCluster) => Promise<void>): Promise<void> {
+  const stage = new BenchCluster({
     system,
     nodes: 1,
     directory,
-    portBase: await freePorts(PORTS),
+    portBase: await freePorts(PORTS_PER_CLUSTER),
     warmupSeconds: 0,
     seconds: 0,
     backlogMegabytes: 0,
@@ -49,14 +49,14 @@ async function withSystem(system: SystemName, use: (stage: Stage) => Promise<voi
   }
 }
 
-const linkFlags = (source: Stage, destination: Stage, topic: string): string[] => [
+const linkFlags = (source: BenchCluster, destination: BenchCluster, topic: string): string[] => [
   ...['--from', source.bootstrap, '--bootstrap', destination.bootstrap, '--topic', topic],
 ]
 
 const startLink = (flags: readonly string[]) => new Program(CHRONIK, ['link', 'start', ...flags], { echo: true })
 
 /** Waits until the topic exists and has `atLeast` records, and returns its record count. */
-function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<number> {
+function untilRecords(stage: BenchCluster, topic: string, atLeast: number): Promise<number> {
   return stage.withCluster((cluster) =>
     waitFor(`${atLeast} records in ${topic}`, TIMEOUT_MS, async () => {
       const found = (await listTopics(cluster)).find(({ name }) => name === topic)
@@ -69,7 +69,7 @@ function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<num
 }
 
 /** Timing starts at the first copied record, to exclude MirrorMaker's slow startup. */
-async function backlog(source: Stage): Promise<void> {
+async function backlog(source: BenchCluster): Promise<void> {
   const topic = 'backlog'
   const records = (Number(given.megabytes) * 1e6) / RECORD_BYTES
   await source.createTopic(topic, 12)
@@ -97,9 +97,9 @@ async function backlog(source: Stage): Promise<void> {
 
 /** Creates a topic in the source, and runs `measure` while a link follows it. */
 async function whileLinked(
-  source: Stage,
+  source: BenchCluster,
   { topic, partitions }: { readonly topic: string; readonly partitions: number },
-  measure: (destination: Stage) => Promise<void>,
+  measure: (destination: BenchCluster) => Promise<void>,
 ): Promise<void> {
   await source.createTopic(topic, partitions)
   await withSystem('chronik', async (destination) => {
@@ -112,13 +112,13 @@ async function whileLinked(
 }
 
 /** An upper bound of the lag: from when a record was due to be sent to the source until a consumer of the destination has it. */
-function lag(source: Stage): Promise<void> {
+function lag(source: BenchCluster): Promise<void> {
   const what = { topic: 'steady', partitions: 100, recordBytes: RECORD_BYTES, rate: 10_000 }
   return whileLinked(source, what, async (destination) => {
     // librdkafka sends one request per partition, and the broker can't keep up with batches of one record.
     const settings = ['producer.linger.ms=100', `consumer.bootstrap.servers=${destination.bootstrap}`]
     const times = { warmupSeconds: 8, seconds: Number(given.seconds) }
-    const { endToEnd, acknowledgement } = await drive({
+    const { endToEnd, acknowledgement } = await runLoadDriver({
       ...what,
       ...times,
       bootstrap: source.bootstrap,
@@ -132,15 +132,15 @@ function lag(source: Stage): Promise<void> {
   })
 }
 
-function promotion(source: Stage): Promise<void> {
+function promotion(source: BenchCluster): Promise<void> {
   const what = { topic: 'wide', partitions: 1000, recordBytes: RECORD_BYTES, rate: 1000, warmupSeconds: 0 }
   return whileLinked(source, what, async (destination) => {
     const settings = ['producer.enable.idempotence=true']
-    await drive({ ...what, bootstrap: source.bootstrap, seconds: 5, settings })
+    await runLoadDriver({ ...what, bootstrap: source.bootstrap, seconds: 5, settings })
     const flags = linkFlags(source, destination, what.topic)
     const { ms } = await runOk(CHRONIK, ['link', 'promote', '--yes', ...flags], { timeoutMs: TIMEOUT_MS })
     // Fails unless every partition takes a record.
-    await drive({ ...what, bootstrap: destination.bootstrap, seconds: 1, settings })
+    await runLoadDriver({ ...what, bootstrap: destination.bootstrap, seconds: 1, settings })
     console.log(`promotion of 1,000 partitions: ${ms} ms from the producer's end`)
   })
 }

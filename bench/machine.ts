@@ -40,7 +40,7 @@ export function killChildren(): void {
 }
 
 /** Returns the system-wide CPU seconds used since boot. */
-export function busySeconds(): number {
+export function systemCpuSeconds(): number {
   const [, user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = (
     readFileSync('/proc/stat', 'utf8').split('\n')[0] ?? ''
   )

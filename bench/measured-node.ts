@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
-import { ended } from '../src/chaos/processes/process.ts'
-import type { Asked, Spent, Told, Turns } from './metrics-node.ts'
+import { waitForProcessExit } from '../src/chaos/processes/process.ts'
+import type { MeasurementCommand, MonitoringCpuTime, MeasurementReply, EventLoopStats } from './metrics-node.ts'
 import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 
 export interface MeasuredNodeOptions {
@@ -34,13 +34,13 @@ export class MeasuredNode {
     return this.#child.pid ?? 0
   }
 
-  #told(): Promise<Told> {
+  #told(): Promise<MeasurementReply> {
     return new Promise((resolve, reject) => {
       const ended = (code: number | null): void => reject(new Error(`the node ended with ${code}`))
       this.#child.once('exit', ended)
       this.#child.once('message', (told) => {
         this.#child.off('exit', ended)
-        resolve(told as Told)
+        resolve(told as MeasurementReply)
       })
     })
   }
@@ -52,16 +52,16 @@ export class MeasuredNode {
   }
 
   /** Measures the node's event loop iterations while `act` runs. */
-  async turns(act: () => Promise<unknown>): Promise<Turns> {
-    return (await this.#during('turns', act)) as Turns
+  async turns(act: () => Promise<unknown>): Promise<EventLoopStats> {
+    return (await this.#during('turns', act)) as EventLoopStats
   }
 
   /** Profiles the node's CPU time while `act` runs. */
-  async spent(act: () => Promise<unknown>): Promise<Spent> {
-    return (await this.#during('profile', act)) as Spent
+  async spent(act: () => Promise<unknown>): Promise<MonitoringCpuTime> {
+    return (await this.#during('profile', act)) as MonitoringCpuTime
   }
 
-  async #during(what: 'turns' | 'profile', act: () => Promise<unknown>): Promise<Told> {
+  async #during(what: 'turns' | 'profile', act: () => Promise<unknown>): Promise<MeasurementReply> {
     this.#ask(what)
     await act()
     const told = this.#told()
@@ -69,12 +69,12 @@ export class MeasuredNode {
     return told
   }
 
-  #ask(asked: Asked): void {
+  #ask(asked: MeasurementCommand): void {
     this.#child.send(asked)
   }
 
   async stop(): Promise<void> {
-    const gone = ended(this.#child)
+    const gone = waitForProcessExit(this.#child)
     this.#child.kill('SIGTERM')
     await gone
     rmSync(this.directory, { recursive: true, force: true })
@@ -85,7 +85,7 @@ export function withCluster<T>(kafkaPort: number, use: (cluster: Cluster) => Pro
   return withClusterAt(nodeEnv(), `127.0.0.1:${kafkaPort}`, use, { requestTimeoutMs: 60_000 })
 }
 
-export const turnsText = ({ longestMs, count, overFiveMs }: Turns): string =>
+export const formatEventLoopStats = ({ longestMs, count, overFiveMs }: EventLoopStats): string =>
   `longest turns ${longestMs
     .slice(0, 5)
     .map((ms) => ms.toFixed(2))

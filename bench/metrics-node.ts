@@ -1,16 +1,16 @@
 // The node process of metrics.ts. It measures its own event loop iterations and the CPU time that it spends on monitoring.
-//   metrics-node.ts KAFKA_PORT HTTP_PORT DIRECTORY      over IPC: sends `Told`, receives `Asked`
+//   metrics-node.ts KAFKA_PORT HTTP_PORT DIRECTORY      over IPC: sends `MeasurementReply`, receives `MeasurementCommand`
 
 import { type Profiler, Session } from 'node:inspector/promises'
 import process from 'node:process'
 import { tuneGarbageCollector } from '../src/env/node/garbage-collector.ts'
 import { Chronik } from '../src/server/chronik.ts'
 
-export type Asked = 'turns' | 'profile' | 'report'
-export type Told = 'ready' | Turns | Spent
+export type MeasurementCommand = 'turns' | 'profile' | 'report'
+export type MeasurementReply = 'ready' | EventLoopStats | MonitoringCpuTime
 
 /** CPU time since the `profile` command. */
-export interface Spent {
+export interface MonitoringCpuTime {
   /** Total CPU time of all threads of the process. */
   readonly cpuMs: number
   /** The part of `cpuMs` spent on updating metrics, serving HTTP and self-monitoring. */
@@ -20,7 +20,7 @@ export interface Spent {
 }
 
 /** Event loop iterations since the `turns` command. */
-export interface Turns {
+export interface EventLoopStats {
   readonly count: number
   /** Wall-clock durations, longest first. They include preemption, so they are meaningful only on an idle machine. */
   readonly longestMs: readonly number[]
@@ -38,7 +38,7 @@ const node = await Chronik.start({
   listeners: [{ name: 'PLAINTEXT', host, port: Number(kafkaPort) }],
   http: { host, port: Number(httpPort) },
 })
-const tell = (told: Told): void => void process.send?.(told)
+const tell = (told: MeasurementReply): void => void process.send?.(told)
 
 /** Only iterations longer than this are recorded. */
 const LONG_MS = 0.5
@@ -49,7 +49,7 @@ function threadMs(): number {
 }
 
 /** Measures each event loop iteration as the time between two consecutive `setImmediate` callbacks. */
-function watch(): () => Turns {
+function watch(): () => EventLoopStats {
   const longMs: number[] = []
   const busyMs: number[] = []
   let atMs = performance.now()
@@ -81,7 +81,7 @@ function watch(): () => Turns {
 const WATCHING = /src\/(base\/metrics|admin|server\/(watch|metrics))\/|-metrics\.ts$|^node:_http/
 const SAMPLE_US = 250
 
-async function profile(): Promise<() => Promise<Spent>> {
+async function profile(): Promise<() => Promise<MonitoringCpuTime>> {
   const session = new Session()
   session.connect()
   await session.post('Profiler.enable')
@@ -120,8 +120,8 @@ function spentBy({ nodes, samples = [], timeDeltas = [] }: Profiler.Profile): Ma
   return spent
 }
 
-let report: Promise<() => Turns | Promise<Spent>> | undefined
-process.on('message', (asked: Asked) => {
+let report: Promise<() => EventLoopStats | Promise<MonitoringCpuTime>> | undefined
+process.on('message', (asked: MeasurementCommand) => {
   if (asked === 'turns') report = Promise.resolve(watch())
   else if (asked === 'profile') report = profile()
   else void report?.then(async (end) => tell(await end()))

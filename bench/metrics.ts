@@ -11,9 +11,9 @@ import { Coordinator } from '../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../src/client/consumer/group-offsets.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import { drive } from './clients/driver.ts'
+import { runLoadDriver } from './clients/driver.ts'
 import { machineLine } from './machine.ts'
-import { MeasuredNode, turnsText, withCluster } from './measured-node.ts'
+import { MeasuredNode, formatEventLoopStats, withCluster } from './measured-node.ts'
 
 const { values: options, positionals } = commandLine(import.meta.filename, {
   allowPositionals: true,
@@ -86,7 +86,7 @@ const percent = (share: number): string => `${(share * 100).toFixed(2)}%`
 
 /** Produces 1 KB records in many small batches, the worst case for metrics overhead. */
 async function produce(seconds: number): Promise<void> {
-  await drive({
+  await runLoadDriver({
     bootstrap: `127.0.0.1:${kafkaPort}`,
     topic: 'bench',
     partitions: PARTITIONS,
@@ -110,7 +110,7 @@ async function scrape(): Promise<void> {
     })
     await sleep(5_000)
     const quiet = await node.turns(() => sleep(10_000))
-    console.log(`without scrapes, 10 s: ${turnsText(quiet)}`)
+    console.log(`without scrapes, 10 s: ${formatEventLoopStats(quiet)}`)
     let bytes = 0
     const scrapes = Number(options.scrapes)
     const turns = await node.turns(async () => {
@@ -120,7 +120,7 @@ async function scrape(): Promise<void> {
       }
     })
     console.log(
-      `${scrapes} scrapes of ${partitions} partitions, ${(bytes / 1e6).toFixed(2)} MB each: ${turnsText(turns)} (bar ${BAR_TURN_MS} ms)`,
+      `${scrapes} scrapes of ${partitions} partitions, ${(bytes / 1e6).toFixed(2)} MB each: ${formatEventLoopStats(turns)} (bar ${BAR_TURN_MS} ms)`,
     )
     const [longest = 0, usual = 0] = [turns.longestMs[0], quiet.longestMs[0]]
     if (longest > Math.max(BAR_TURN_MS, usual)) process.exitCode = 1

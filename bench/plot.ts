@@ -23,7 +23,7 @@ export function plot(title: string, bars: readonly Bar[]): string {
     const end = NAME_WIDTH + middle * scale
     const colour = colours[i % colours.length]
     return [
-      `<text x="${NAME_WIDTH - 10}" y="${y + 17}" text-anchor="end">${escaped(name)}</text>`,
+      `<text x="${NAME_WIDTH - 10}" y="${y + 17}" text-anchor="end">${escapeXml(name)}</text>`,
       `<rect x="${NAME_WIDTH}" y="${y}" width="${(middle * scale).toFixed(1)}" height="24" fill="${colour}"/>`,
       ...values.map(
         (value) =>
@@ -36,7 +36,7 @@ export function plot(title: string, bars: readonly Bar[]): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">`,
     '<style>text { font: 14px sans-serif; fill: #6b7280 }</style>',
-    `<text x="${NAME_WIDTH}" y="18">${escaped(title)}</text>`,
+    `<text x="${NAME_WIDTH}" y="18">${escapeXml(title)}</text>`,
     ...rows,
     '</svg>',
     '',
@@ -45,5 +45,5 @@ export function plot(title: string, bars: readonly Bar[]): string {
 
 const rounded = (value: number): string => value.toFixed(value < 10 ? 2 : value < 1000 ? 1 : 0)
 
-export const escaped = (text: string): string =>
+export const escapeXml = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')

@@ -20,7 +20,7 @@ import type { Latency } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
 import { startProducer } from './clients/phases.ts'
 import { machineLine, measureDisk } from './machine.ts'
-import { type Costs, Stage } from './stage.ts'
+import { type ResourceUsage, BenchCluster } from './stage.ts'
 import { isSystem, type SystemName, systems } from './systems/systems.ts'
 
 const { values: given } = commandLine(import.meta.filename, {
@@ -49,8 +49,11 @@ const AFTERMATH_MS = 1_000
 const seconds = Number(given.seconds)
 const directory = mkdtempSync(path.join(given.directory, 'chronik-bench-'))
 
-async function onStage(system: SystemName, use: (stage: Stage, cluster: Cluster) => Promise<void>): Promise<void> {
-  const stage = new Stage({
+async function onStage(
+  system: SystemName,
+  use: (stage: BenchCluster, cluster: Cluster) => Promise<void>,
+): Promise<void> {
+  const stage = new BenchCluster({
     system,
     nodes: NODES,
     directory,
@@ -88,15 +91,15 @@ async function move(cluster: Cluster, targets: readonly PartitionTarget[]): Prom
   throw new Error(`the moves did not finish in ${WAIT_MS_MAX} ms`)
 }
 
-const spareNode = ({ processes }: Stage, replicas: readonly number[]): number =>
+const spareNode = ({ processes }: BenchCluster, replicas: readonly number[]): number =>
   processes.ids.find((id) => !replicas.includes(id))!
 
-const cpuText = (costs: Costs): string => `(${costs.serverCpuSeconds.toFixed(1)} s of CPU time)`
+const cpuText = (costs: ResourceUsage): string => `(${costs.serverCpuSeconds.toFixed(1)} s of CPU time)`
 
 const latencyText = ({ p50Ms, p99Ms, p999Ms, maxMs }: Latency): string =>
   `p50 ${p50Ms} ms, p99 ${p99Ms} ms, p99.9 ${p999Ms} ms, max ${maxMs} ms`
 
-async function evacuate(stage: Stage, cluster: Cluster): Promise<void> {
+async function evacuate(stage: BenchCluster, cluster: Cluster): Promise<void> {
   const { system, warmupSeconds } = stage.options
   if (system === 'chronik' && given.set !== undefined) {
     const [name = '', value = ''] = given.set.split('=')
@@ -125,7 +128,7 @@ async function evacuate(stage: Stage, cluster: Cluster): Promise<void> {
   }
 }
 
-async function copy(stage: Stage, cluster: Cluster): Promise<void> {
+async function copy(stage: BenchCluster, cluster: Cluster): Promise<void> {
   const megabytes = stage.options.backlogMegabytes
   const diskRate = measureDisk(directory, seconds / 2)
   await createTopic(cluster, { name: TOPIC, partitions: 1, replicationFactor: 1 })

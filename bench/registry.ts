@@ -18,7 +18,7 @@ import { produce } from '../src/protocol/messages/produce.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
-import { markRestored, makeTopics } from '../src/restore/made-topics.ts'
+import { markRestored, createRestoreTopics } from '../src/restore/made-topics.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 
@@ -72,7 +72,7 @@ async function leader() {
 async function fill(): Promise<void> {
   const former = { formerName: SCHEMAS_TOPIC, formerId: '', formerReplicationFactor: 3 }
   const layout = { partitions: 1, replicationFactor: 3, configs: { 'chronik.restoring': 'true' } }
-  assert.deepEqual(await makeTopics(client, [{ name: SCHEMAS_TOPIC, ...former, ...layout }]), [])
+  assert.deepEqual(await createRestoreTopics(client, [{ name: SCHEMAS_TOPIC, ...former, ...layout }]), [])
   const connection = await client.connectionTo(await leader(), 'main')
   for (let at = 0; at < count; at += BATCH_SCHEMAS) {
     const records = Array.from({ length: Math.min(BATCH_SCHEMAS, count - at) }, (_, i) => {

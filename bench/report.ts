@@ -3,9 +3,9 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { type FigureName, figureKinds, figureText, isFigure, median, ratioOf } from './figures.ts'
+import { type FigureName, figureKinds, formatFigure, isFigure, median, ratioOf } from './figures.ts'
 import { plot } from './plot.ts'
-import { type Limits, type Results, type Round, valuesOf } from './results.ts'
+import { type MachineLimits, type Results, type Round, valuesOf } from './results.ts'
 import { isSecured, type SystemName, systems } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
 
@@ -26,7 +26,7 @@ export function writeReport(results: Results, workloads: readonly Workload[]): v
     ...measured.flatMap((workload) => [
       `## ${workload.name}: ${workload.what}`,
       `![${workload.name}](${workload.name}.svg)`,
-      table(workload, results),
+      workloadTable(workload, results),
     ]),
     '## Configuration of the systems',
     ...systemNames.map((name) => {
@@ -48,7 +48,7 @@ function writePlot({ name, headline }: Workload, results: Results): void {
 }
 
 /** Formats one workload's results as a Markdown table that is also readable as plain text. */
-export function table({ name, headline }: Workload, results: Results): string {
+export function workloadTable({ name, headline }: Workload, results: Results): string {
   const rounds = results.rounds(name)
   const present = systemNames.filter((system) => rounds.some((round) => round.system === system))
   const of = (system: SystemName) => rounds.filter((round) => round.system === system)
@@ -91,7 +91,7 @@ function ratio(figure: FigureName, ours: readonly Round[], theirs: readonly Roun
 }
 
 function limitsText(rounds: readonly Round[]): string {
-  const of = (limit: keyof Limits): string => {
+  const of = (limit: keyof MachineLimits): string => {
     const values = rounds.map(({ limits }) => limits[limit])
     return `${median(values).toFixed(0)} MB/s (${Math.min(...values).toFixed(0)} to ${Math.max(...values).toFixed(0)})`
   }
@@ -100,7 +100,7 @@ function limitsText(rounds: readonly Round[]): string {
 
 export function roundLine({ system, figures, limits, busyCores }: Round): string {
   const known = Object.entries(figures).flatMap(([name, value]) =>
-    isFigure(name) ? `${figureKinds[name].title} ${figureText(name, value)}` : [],
+    isFigure(name) ? `${figureKinds[name].title} ${formatFigure(name, value)}` : [],
   )
   const disk = `disk ${limits.diskMegabytesPerSecond.toFixed(0)} MB/s`
   return `  ${system.padEnd(11)} ${[...known, disk, `${busyCores.toFixed(1)} cores busy`].join('; ')}`

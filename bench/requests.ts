@@ -3,7 +3,7 @@
 // Reports the CPU time of the longest event loop iterations, and their wall-clock time, which is meaningful only on an idle machine.
 
 import { alterConfig } from '../src/client/admin/configs.ts'
-import { atController, createTopic, deleteTopic, growTopic } from '../src/client/admin/topics.ts'
+import { callController, createTopic, deleteTopic, growTopic } from '../src/client/admin/topics.ts'
 import { createPartitions } from '../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../src/protocol/messages/create-topics.ts'
 import { deleteTopics } from '../src/protocol/messages/delete-topics.ts'
@@ -12,7 +12,7 @@ import { ZERO_UUID } from '../src/protocol/schema.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { machineLine } from './machine.ts'
-import { MeasuredNode, turnsText, withCluster } from './measured-node.ts'
+import { MeasuredNode, formatEventLoopStats, withCluster } from './measured-node.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {
@@ -49,7 +49,7 @@ const measured = async (what: string, act: () => Promise<unknown>): Promise<void
     await sleep(AFTER_MS)
   })
   const busiest = turns.busiestMs.slice(0, 3).map((ms) => ms.toFixed(1))
-  console.log(`${what}: ${busiest.join(', ')} ms of processor time; ${turnsText(turns)}`)
+  console.log(`${what}: ${busiest.join(', ')} ms of processor time; ${formatEventLoopStats(turns)}`)
 }
 try {
   await withCluster(kafkaPort, async (cluster) => {
@@ -74,13 +74,13 @@ try {
     }))
     for (const validateOnly of [true, false]) {
       await measured(`${names.length} topics${validateOnly ? ', only validated' : ''}`, () =>
-        atController(cluster, false, (connection) =>
+        callController(cluster, false, (connection) =>
           connection.request(createTopics, () => ({ topics, timeoutMs, validateOnly })),
         ),
       )
     }
     await measured('a config of each', () =>
-      atController(cluster, false, (connection) =>
+      callController(cluster, false, (connection) =>
         connection.request(incrementalAlterConfigs, () => ({
           validateOnly: false,
           resources: names.map((resourceName) => ({
@@ -92,7 +92,7 @@ try {
       ),
     )
     await measured('a partition more for each', () =>
-      atController(cluster, false, (connection) =>
+      callController(cluster, false, (connection) =>
         connection.request(createPartitions, () => ({
           timeoutMs,
           validateOnly: false,
@@ -101,7 +101,7 @@ try {
       ),
     )
     await measured('their deletion', () =>
-      atController(cluster, false, (connection) =>
+      callController(cluster, false, (connection) =>
         connection.request(deleteTopics, () => ({
           timeoutMs,
           topicNames: names,

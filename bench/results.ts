@@ -6,14 +6,14 @@ import { type FigureName, type Figures, median } from './figures.ts'
 import type { SystemName } from './systems/systems.ts'
 
 /** The conditions that must be equal for results to be comparable. */
-export interface Circumstances {
+export interface RunConditions {
   readonly hardware: string
   readonly warmupSeconds: number
   readonly seconds: number
   readonly backlogMegabytes: number
 }
 
-export interface Limits {
+export interface MachineLimits {
   /** 1 MB random writes with an fdatasync after each. */
   readonly diskMegabytesPerSecond: number
   readonly loopbackMegabytesPerSecond: number
@@ -27,7 +27,7 @@ export interface Round {
   readonly at: string
   readonly figures: Figures
   /** Disk and loopback throughput, measured just before the round. */
-  readonly limits: Limits
+  readonly limits: MachineLimits
   /** The average number of busy cores on the whole machine, including clients and servers. */
   readonly busyCores: number
 }
@@ -36,10 +36,10 @@ const CIRCUMSTANCES = 'circumstances.json'
 
 export class Results {
   readonly directory: string
-  readonly circumstances: Circumstances
+  readonly circumstances: RunConditions
 
   /** Throws if the directory holds results that were measured under other conditions. */
-  constructor(directory: string, circumstances: Circumstances) {
+  constructor(directory: string, circumstances: RunConditions) {
     this.directory = directory
     this.circumstances = circumstances
     mkdirSync(directory, { recursive: true })
@@ -55,7 +55,7 @@ export class Results {
 
   static open(directory: string): Results {
     const file = path.join(directory, CIRCUMSTANCES)
-    return new Results(directory, JSON.parse(readFileSync(file, 'utf8')) as Circumstances)
+    return new Results(directory, JSON.parse(readFileSync(file, 'utf8')) as RunConditions)
   }
 
   #file(workload: string): string {

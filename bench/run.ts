@@ -15,10 +15,10 @@ import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { runOk } from '../src/chaos/processes/process.ts'
 import type { Figures } from './figures.ts'
-import { busySeconds, hardware, killChildren, machineLine, measureDisk, measureLoopback } from './machine.ts'
-import { roundLine, table, writeReport } from './report.ts'
-import { type Limits, Results, type Round } from './results.ts'
-import { Stage } from './stage.ts'
+import { systemCpuSeconds, hardware, killChildren, machineLine, measureDisk, measureLoopback } from './machine.ts'
+import { roundLine, workloadTable, writeReport } from './report.ts'
+import { type MachineLimits, Results, type Round } from './results.ts'
+import { BenchCluster } from './stage.ts'
 import { isSecured, isSystem, type SystemName } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
 import { STANDARD_WORKLOADS, workloads } from './workloads/workloads.ts'
@@ -72,7 +72,7 @@ function chosenWorkloads(): readonly Workload[] {
   return workloads.filter(({ name, quick }) => (given.quick ? quick === true : STANDARD_WORKLOADS.includes(name)))
 }
 
-async function measureLimits(): Promise<Limits> {
+async function measureLimits(): Promise<MachineLimits> {
   return {
     diskMegabytesPerSecond: measureDisk(directory, limitSeconds),
     loopbackMegabytesPerSecond: await measureLoopback(LOOPBACK_SECONDS),
@@ -81,7 +81,7 @@ async function measureLimits(): Promise<Limits> {
 
 async function measure(workload: Workload, system: SystemName, results: Results) {
   const { warmupSeconds, seconds, backlogMegabytes } = circumstances
-  const stage = new Stage({
+  const stage = new BenchCluster({
     system,
     nodes: workload.nodes,
     directory,
@@ -92,10 +92,10 @@ async function measure(workload: Workload, system: SystemName, results: Results)
     slowest: (name, figure) => results.slowest(name, figure),
   })
   const startedMs = performance.now()
-  const busyBefore = busySeconds()
+  const busyBefore = systemCpuSeconds()
   try {
     const figures = await workload.run(stage)
-    const busyCores = ((busySeconds() - busyBefore) * 1000) / (performance.now() - startedMs)
+    const busyCores = ((systemCpuSeconds() - busyBefore) * 1000) / (performance.now() - startedMs)
     return { figures, busyCores }
   } catch (error) {
     for (const id of stage.processes.ids) console.error(stage.processes.tail(id))
@@ -105,7 +105,7 @@ async function measure(workload: Workload, system: SystemName, results: Results)
   }
 }
 
-function withDiskShare(figures: Figures, { diskMegabytesPerSecond }: Limits): Figures {
+function withDiskShare(figures: Figures, { diskMegabytesPerSecond }: MachineLimits): Figures {
   const { megabytesPerSecond } = figures
   if (megabytesPerSecond === undefined) return figures
   return { ...figures, diskPercent: (100 * megabytesPerSecond) / diskMegabytesPerSecond }
@@ -148,7 +148,7 @@ async function main(): Promise<void> {
     await runWorkload(workload, results, stdout.toString().trim())
     if (given.quick) continue
     writeReport(results, workloads)
-    console.log(`\n${table(workload, results)}`)
+    console.log(`\n${workloadTable(workload, results)}`)
   }
 }
 

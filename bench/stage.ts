@@ -11,10 +11,10 @@ import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import type { FigureName, Figures } from './figures.ts'
 import { sampleProcess } from './machine.ts'
-import { type MeasuredAccess, makeAccess, makeCertificate } from './systems/secured.ts'
+import { type BenchClientConfig, createBenchUser, makeCertificate } from './systems/secured.ts'
 import { isSecured, type Processes, type SystemName, systems } from './systems/systems.ts'
 
-export interface StageOptions {
+export interface BenchClusterOptions {
   readonly system: SystemName
   readonly nodes: number
   readonly directory: string
@@ -27,7 +27,7 @@ export interface StageOptions {
   slowest(workload: string, figure: FigureName): number
 }
 
-export interface Costs {
+export interface ResourceUsage {
   readonly serverCpuSeconds: number
   readonly peakMegabytes: number
 }
@@ -36,13 +36,13 @@ const LED_MS_MAX = 300_000
 /** Kafka reports leaders shortly before all of them accept writes. */
 const SETTLE_MS = 2_000
 
-export class Stage {
-  readonly options: StageOptions
+export class BenchCluster {
+  readonly options: BenchClusterOptions
   readonly processes: Processes
   readonly #home: string
-  #access: MeasuredAccess | undefined
+  #access: BenchClientConfig | undefined
 
-  constructor(options: StageOptions) {
+  constructor(options: BenchClusterOptions) {
     this.options = options
     const { system, nodes, portBase } = options
     this.#home = path.join(options.directory, system)
@@ -62,11 +62,11 @@ export class Stage {
     if (isSecured(system)) await makeCertificate(place.directory)
     await this.processes.open()
     if (!isSecured(system)) return
-    this.#access = await this.withCluster((cluster) => makeAccess(cluster, place))
+    this.#access = await this.withCluster((cluster) => createBenchUser(cluster, place))
   }
 
   /** The connection settings for the measured clients. */
-  get access(): MeasuredAccess {
+  get access(): BenchClientConfig {
     return this.#access ?? { bootstrap: this.bootstrap }
   }
 
@@ -100,7 +100,7 @@ export class Stage {
   }
 
   /** Returns the servers' CPU time while `act` runs, and their peak memory so far. */
-  async measured<T>(act: () => Promise<T>): Promise<{ readonly result: T; readonly costs: Costs }> {
+  async measured<T>(act: () => Promise<T>): Promise<{ readonly result: T; readonly costs: ResourceUsage }> {
     const before = this.#cpuSeconds()
     const result = await act()
     const serverCpuSeconds = this.#cpuSeconds() - before
@@ -108,7 +108,7 @@ export class Stage {
     return { result, costs: { serverCpuSeconds, peakMegabytes } }
   }
 
-  perRecord({ serverCpuSeconds }: Costs, records: number): Figures {
+  perRecord({ serverCpuSeconds }: ResourceUsage, records: number): Figures {
     return { serverCpuUsPerRecord: (serverCpuSeconds * 1e6) / records }
   }
 

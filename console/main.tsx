@@ -4,9 +4,9 @@ import { render } from 'preact'
 import { Api } from './api/client.ts'
 import { Login } from './api/login.ts'
 import { AppContext } from './live/app.ts'
-import { Lags } from './live/lags.ts'
-import { Live } from './live/live.ts'
-import { saidOnArrival } from './live/move-on.ts'
+import { LagHistory } from './live/lags.ts'
+import { LiveCluster } from './live/live.ts'
+import { takeFailoverNotice } from './live/move-on.ts'
 import { Notice } from './live/notice.ts'
 import { applyTheme } from './live/theme.ts'
 import { Shell } from './shell.tsx'
@@ -14,15 +14,15 @@ import { Shell } from './shell.tsx'
 applyTheme()
 const api = new Api()
 const login = new Login(api)
-const live = new Live(api)
+const live = new LiveCluster(api)
 const done = new Notice()
-const arrival = saidOnArrival()
+const arrival = takeFailoverNotice()
 const root = document.getElementById('app')
 if (root === null) throw new Error('the page has no place for the console')
 // Load the session first, because every view's requests would fail if a login is required.
-await login.recognise()
+await login.loadSession()
 render(
-  <AppContext.Provider value={{ api, login, live, lags: new Lags(), done }}>
+  <AppContext.Provider value={{ api, login, live, lags: new LagHistory(), done }}>
     <Shell />
   </AppContext.Provider>,
   root,

@@ -7,9 +7,9 @@ import { href, useRoute } from './live/route.ts'
 import { applyTheme, themeNow, themes } from './live/theme.ts'
 import { useCell } from './live/use-cell.ts'
 import { Help } from './parts/help.tsx'
-import { Who } from './parts/who.tsx'
+import { CurrentUser } from './parts/who.tsx'
 import { views } from './views/views.ts'
-import { clock } from './words/format.ts'
+import { formatTimeOfDay } from './words/format.ts'
 
 export function Shell() {
   const { path, query } = useRoute()
@@ -44,7 +44,7 @@ export function Shell() {
           ))}
         </ul>
         <div class="rail-foot">
-          <Who />
+          <CurrentUser />
           <ConnectionLine />
           <ThemeSwitch />
           <button type="button" class="quiet" onClick={() => setHelp(true)}>
@@ -53,7 +53,7 @@ export function Shell() {
         </div>
       </nav>
       <main id="main" tabIndex={-1}>
-        <Silence />
+        <ConnectionLostBanner />
         {view === undefined ? <Nowhere /> : <view.View key={JSON.stringify(path)} path={rest} query={query} />}
       </main>
       <Toast />
@@ -95,14 +95,14 @@ function ConnectionLine() {
 }
 
 /** A banner that warns of stale data while the connection is lost. */
-function Silence() {
+function ConnectionLostBanner() {
   const { live } = useApp()
   const connection = useCell(live.connection)
   const cluster = useCell(live.cluster)
   if (connection !== 'lost' || cluster === undefined) return null
   return (
     <section class="verdict bad silence" role="alert">
-      <p class="headline">No updates since {clock(live.heardMs)}</p>
+      <p class="headline">No updates since {formatTimeOfDay(live.heardMs)}</p>
       <p class="detail">
         Node {cluster.nodeId} is not responding, so this page may be out of date. The console keeps retrying
         {cluster.nodes.length > 1 && ', and switches to another node if it can reach one'}.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { test } from 'node:test'
-import { checkNumbers, headOf } from './command-line.ts'
+import { checkNumbers, headerCommentOf } from './command-line.ts'
 
 const program = path.join(import.meta.dirname, '..', 'verify', 'cluster', 'run.ts')
 const run = (...args: string[]) => spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' })
@@ -12,7 +12,7 @@ test("a program's header comment is its help", () => {
   assert.equal(status, 0)
   assert.match(stdout, /^Real failures/)
   assert.match(stdout, /\n {2}npm run failures -- --list\n/)
-  assert.equal(headOf('// one\n//\n//   two\n\n// not this\nimport'), 'one\n\n  two')
+  assert.equal(headerCommentOf('// one\n//\n//   two\n\n// not this\nimport'), 'one\n\n  two')
 })
 
 test('an unknown option is reported without a stack trace', () => {

@@ -9,7 +9,7 @@ import { parseArgs, type ParseArgsConfig } from 'node:util'
  */
 export function commandLine<const T extends ParseArgsConfig>(file: string, config: T): ReturnType<typeof parseArgs<T>> {
   const given = process.argv.slice(2)
-  const help = headOf(readFileSync(file, 'utf8'))
+  const help = headerCommentOf(readFileSync(file, 'utf8'))
   if (given.includes('--help') || given.includes('-h')) {
     console.log(help)
     process.exit(0)
@@ -26,7 +26,7 @@ export function commandLine<const T extends ParseArgsConfig>(file: string, confi
 }
 
 /** Returns the text of a source file's header comment. */
-export function headOf(source: string): string {
+export function headerCommentOf(source: string): string {
   const lines = source.split('\n')
   const end = lines.findIndex((line) => !line.startsWith('//'))
   return lines

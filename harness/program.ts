@@ -4,7 +4,7 @@
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { show } from '../src/chaos/processes/process.ts'
+import { formatCommandLine } from '../src/chaos/processes/process.ts'
 import { ROOT } from './paths.ts'
 import { type Probe, waitFor } from './wait.ts'
 
@@ -88,7 +88,7 @@ export class Program {
     const { logFile } = this.#options
     const output = (logFile === undefined ? '' : readFileSync(logFile, 'utf8')) + this.output
     return new Error(
-      `${show(this.child.spawnfile, this.child.spawnargs.slice(1))}: ${what}\n${output.slice(-TAIL_LENGTH)}`,
+      `${formatCommandLine(this.child.spawnfile, this.child.spawnargs.slice(1))}: ${what}\n${output.slice(-TAIL_LENGTH)}`,
     )
   }
 

@@ -19,20 +19,20 @@ export const layers: readonly (readonly string[])[] = [
   ['cli'],
 ]
 
-export const rooms: readonly string[] = layers.flat()
+export const moduleNames: readonly string[] = layers.flat()
 
 /** Modules with stricter rules than their row. `raft`, a pure state machine, and `protocol` may import only `base`. */
 const narrower: Readonly<Record<string, readonly string[]>> = { raft: ['base'], protocol: ['base'] }
 
 /** Returns the other modules that this module may import from. */
-export function mayImport(room: string): readonly string[] {
+export function allowedImportsOf(room: string): readonly string[] {
   const row = layers.findIndex((names) => names.includes(room))
   if (row < 0) throw new Error(`no room is named ${room}`)
   return narrower[room] ?? layers.slice(0, row).flat()
 }
 
 /** The top-level folders outside `src`, and which other folders each may import. Code that two of them need belongs in `harness`. */
-export const outside: Readonly<Record<string, readonly string[]>> = {
+export const nonProductImports: Readonly<Record<string, readonly string[]>> = {
   harness: ['src'],
   bench: ['src', 'harness'],
   test: ['src', 'console', 'harness'],
@@ -41,4 +41,4 @@ export const outside: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** The folders that may use real I/O, clocks and randomness: the environment adapters, and the chaos tool. */
-export const openToWorld: readonly string[] = ['src/env/node', 'src/chaos']
+export const foldersWithRealIo: readonly string[] = ['src/env/node', 'src/chaos']

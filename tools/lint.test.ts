@@ -7,7 +7,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { openToWorld, rooms } from './layers.ts'
+import { foldersWithRealIo, moduleNames } from './layers.ts'
 
 const root = join(import.meta.dirname, '..')
 
@@ -61,11 +61,11 @@ describe('the linter', { timeout: 60_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'chronik-lint-'))
   after(() => rmSync(folder, { recursive: true }))
   const closed = [
-    ...rooms.map((room) => `src/${room}`).filter((folder) => !openToWorld.includes(folder)),
+    ...moduleNames.map((room) => `src/${room}`).filter((folder) => !foldersWithRealIo.includes(folder)),
     ...['src/env/sim', 'src/storage/testing', 'src/chaos/history'],
   ]
   const files = {
-    ...Object.fromEntries([...closed, ...openToWorld].map((at) => [`${at}/world.ts`, worldText])),
+    ...Object.fromEntries([...closed, ...foldersWithRealIo].map((at) => [`${at}/world.ts`, worldText])),
     ...Object.fromEntries(Object.entries(offences).map(([rule, text]) => [`src/base/${rule}.ts`, text])),
     'src/storage/world.test.ts': worldText,
   }
@@ -106,8 +106,8 @@ describe('the linter', { timeout: 60_000 }, () => {
     })
   }
 
-  test(`allows I/O, clocks and randomness in ${openToWorld.join(', ')} and in tests`, () => {
-    for (const path of [...openToWorld.map((at) => `${at}/world.ts`), 'src/storage/world.test.ts']) {
+  test(`allows I/O, clocks and randomness in ${foldersWithRealIo.join(', ')} and in tests`, () => {
+    for (const path of [...foldersWithRealIo.map((at) => `${at}/world.ts`), 'src/storage/world.test.ts']) {
       assert.ok(!said.some((line) => line.startsWith(path) && line.includes('no-restricted')))
     }
   })

@@ -3,7 +3,7 @@
 
 import { dirname, join, normalize } from 'node:path/posix'
 import { type Lock, missingFromLock } from './complete-lock.ts'
-import { mayImport, outside, rooms } from './layers.ts'
+import { allowedImportsOf, nonProductImports, moduleNames } from './layers.ts'
 import { decisionIndex, moduleMap } from './tidy-design-docs.ts'
 import { docIndex, docLinks } from './tidy-docs.ts'
 
@@ -85,7 +85,7 @@ const layers: Rule = {
       .filter((file) => isSource(file.path))
       .flatMap((file) => {
         const room = roomOf(file.path)
-        if (room === undefined || !rooms.includes(room)) {
+        if (room === undefined || !moduleNames.includes(room)) {
           return [{ rule: 'layers', path: file.path, line: 0, detail: 'lies in no room of tools/layers.ts' }]
         }
         return importsOf(file.text).flatMap(({ specifier, line }) => {
@@ -95,7 +95,7 @@ const layers: Rule = {
           if (other === undefined) {
             return [{ rule: 'layers', path: file.path, line, detail: `reaches outside src: ${specifier}` }]
           }
-          if (other === room || mayImport(room).includes(other)) return []
+          if (other === room || allowedImportsOf(room).includes(other)) return []
           return [{ rule: 'layers', path: file.path, line, detail: `${room} may not import ${other}` }]
         })
       }),
@@ -107,7 +107,7 @@ const folders: Rule = {
   check: (files) =>
     files.flatMap(({ path, text }) => {
       const [own = ''] = path.split('/')
-      const allowed = outside[own]
+      const allowed = nonProductImports[own]
       if (allowed === undefined || !isCode(path)) return []
       return importsOf(text).flatMap(({ specifier, line }) => {
         const [other = ''] = normalize(join(dirname(path), specifier)).split('/')

@@ -10,7 +10,7 @@ export interface Latency {
   readonly maxMs: number
 }
 
-export interface Driven {
+export interface LoadDriverResult {
   /** All acknowledged records, including those of the warm-up. */
   readonly acknowledged: number
   readonly failed: number
@@ -33,7 +33,7 @@ export interface Driven {
   readonly clientCpuSeconds: number
 }
 
-export interface Drive {
+export interface LoadDriverOptions {
   readonly bootstrap: string
   readonly topic: string
   readonly partitions: number
@@ -55,7 +55,7 @@ export interface Drive {
 const AFTER_SECONDS_MAX = 150
 
 /** Runs the load client. Throws if a record failed, or was acknowledged but not consumed. */
-export async function drive(what: Drive): Promise<Driven> {
+export async function runLoadDriver(what: LoadDriverOptions): Promise<LoadDriverResult> {
   const program = await buildDriver()
   const { bootstrap, topic, settings = [], recordBytes, warmupSeconds, ...others } = what
   const named = { bytes: recordBytes, warmup: warmupSeconds, ...others }
@@ -63,6 +63,6 @@ export async function drive(what: Drive): Promise<Driven> {
   const timeoutMs = (warmupSeconds + what.seconds + AFTER_SECONDS_MAX) * 1000
   const args = [bootstrap, topic, ...numbers, ...settings]
   const { code, stdout, stderr } = await run(program, args, { timeoutMs })
-  if (code === 0) return JSON.parse(stdout.toString()) as Driven
+  if (code === 0) return JSON.parse(stdout.toString()) as LoadDriverResult
   throw new Error(`the client ended with ${code}: ${stdout.toString()}${stderr}`)
 }

@@ -4,10 +4,10 @@ import { createInterface } from 'node:readline'
 import { Program } from '../../harness/program.ts'
 import { kafkaClassPath } from '../../harness/install/provide.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import type { MeasuredAccess } from '../systems/secured.ts'
+import type { BenchClientConfig } from '../systems/secured.ts'
 
-export interface Produce {
-  readonly access: MeasuredAccess
+export interface ProducerToolOptions {
+  readonly access: BenchClientConfig
   readonly topic: string
   readonly recordBytes: number
   /** Producer configs, as name=value. */
@@ -21,9 +21,9 @@ const classPath = ['-cp', kafkaClassPath]
 const SILENT_SECONDS_MAX = 60
 const perf = 'org.apache.kafka.tools.ProducerPerformance'
 
-const configOf = ({ config }: MeasuredAccess): string[] => (config === undefined ? [] : ['--command-config', config])
+const configOf = ({ config }: BenchClientConfig): string[] => (config === undefined ? [] : ['--command-config', config])
 
-function producing(what: Produce, records: number): string[] {
+function producing(what: ProducerToolOptions, records: number): string[] {
   const { access, topic, recordBytes, settings } = what
   return [
     ...[...heap, ...classPath, perf, '--bootstrap-server', access.bootstrap, '--topic', topic],
@@ -35,7 +35,7 @@ function producing(what: Produce, records: number): string[] {
 }
 
 /** Runs ProducerPerformance for `seconds`, then kills it. */
-export async function produceFor(what: Produce, seconds: number): Promise<void> {
+export async function produceFor(what: ProducerToolOptions, seconds: number): Promise<void> {
   const timeout = (seconds + SILENT_SECONDS_MAX) * 1000
   const producer = new Program('java', producing(what, 2_000_000_000), { echo: true, timeout })
   let reports = 0
@@ -46,7 +46,11 @@ export async function produceFor(what: Produce, seconds: number): Promise<void> 
   if (reports === 0) throw new Error('ProducerPerformance sent nothing')
 }
 
-export async function producerPerformance(what: Produce, records: number, timeoutMs: number): Promise<void> {
+export async function producerPerformance(
+  what: ProducerToolOptions,
+  records: number,
+  timeoutMs: number,
+): Promise<void> {
   const { stdout, stderr } = await runOk('java', producing(what, records), { timeoutMs })
   // The tool only logs failed records and continues, so check its output.
   if (!stdout.includes(`${records} records sent`) || /exception/i.test(stderr)) {
@@ -56,7 +60,7 @@ export async function producerPerformance(what: Produce, records: number, timeou
 
 /** Consumes `records` records from the beginning and returns MB/s. Throws if the topic has fewer. */
 export async function consumerPerformance(
-  { access, topic, recordBytes }: Omit<Produce, 'settings'>,
+  { access, topic, recordBytes }: Omit<ProducerToolOptions, 'settings'>,
   records: number,
   timeoutMs: number,
 ): Promise<number> {
@@ -78,7 +82,7 @@ const END_TO_END_MS_MAX = 900_000
 
 /** Measures latency one record at a time: each is sent after the previous one was consumed. */
 export async function endToEndLatency(
-  { access: { bootstrap }, topic, recordBytes }: Omit<Produce, 'settings'>,
+  { access: { bootstrap }, topic, recordBytes }: Omit<ProducerToolOptions, 'settings'>,
   records: number,
 ): Promise<{ readonly meanMs: number; readonly p99Ms: number }> {
   const tool = [...heap, ...classPath, 'org.apache.kafka.tools.EndToEndLatency']

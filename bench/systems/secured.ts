@@ -5,12 +5,12 @@ import { addAcls } from '../../src/client/admin/acls.ts'
 import { setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { randomText } from '../../src/env/node/random-text.ts'
-import { ALL_OPERATIONS, PatternType, Permission, WILDCARD } from '../../src/security/acl-binding.ts'
+import { ALL_OPERATIONS, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
 import { AclResource } from '../../src/security/rights.ts'
 import { NODE_FILE, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
 
 /** The connection settings for the measured clients. */
-export interface MeasuredAccess {
+export interface BenchClientConfig {
   readonly bootstrap: string
   /** A file for `--command-config` of Java's tools. */
   readonly config?: string
@@ -43,19 +43,19 @@ export async function makeCertificate(directory: string): Promise<void> {
 }
 
 /** Creates the benchmark user. The node must be running. */
-export async function makeAccess(
+export async function createBenchUser(
   cluster: Cluster,
   { directory, portBase }: { readonly directory: string; readonly portBase: number },
-): Promise<MeasuredAccess> {
+): Promise<BenchClientConfig> {
   const password = randomText()
   await setPassword(cluster, USER, password)
-  const about = { principal: `User:${USER}`, host: WILDCARD, patternType: PatternType.literal }
+  const about = { principal: `User:${USER}`, host: ACL_WILDCARD, patternType: PatternType.literal }
   await addAcls(
     cluster,
     [AclResource.topic, AclResource.group].map((resourceType) => ({
       ...about,
       resourceType,
-      resourceName: WILDCARD,
+      resourceName: ACL_WILDCARD,
       operation: ALL_OPERATIONS,
       permission: Permission.allow,
     })),

@@ -13,7 +13,7 @@ export type Processes = Pick<
   'ids' | 'bootstrap' | 'pidOf' | 'open' | 'start' | 'kill' | 'close' | 'tail'
 >
 
-export interface Place {
+export interface SystemLocation {
   readonly directory: string
   readonly nodes: number
   /** The first of the 120 ports that the system uses. */
@@ -24,7 +24,7 @@ export interface System {
   readonly title: string
   /** A description of how the system is run, including its non-default configs. */
   readonly configuration: readonly string[]
-  make(place: Place): Processes
+  make(place: SystemLocation): Processes
   /** Measured clients use TLS, SASL and ACLs. Single node only. */
   readonly secured?: true
 }
@@ -38,7 +38,7 @@ const asKafkaComes = (settings: readonly string[]): Pick<System, 'configuration'
   make: (place) => new KafkaProcesses({ ...place, settings }),
 })
 
-const securedListeners = ({ portBase }: Place): string => `SASL_SSL://127.0.0.1:${securedPort(portBase)}`
+const securedListeners = ({ portBase }: SystemLocation): string => `SASL_SSL://127.0.0.1:${securedPort(portBase)}`
 
 const asKafkaSecured = (settings: readonly string[]): Omit<System, 'title'> => ({
   configuration: ['as without security, plus TLS, SASL/SCRAM-SHA-512 and ACLs for clients'],

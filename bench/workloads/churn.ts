@@ -4,7 +4,7 @@ import path from 'node:path'
 import { goProgram } from '../../harness/install/compile.ts'
 import { Program } from '../../harness/program.ts'
 import { type Figures, median } from '../figures.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
 const MEMBERS = 1000
@@ -14,7 +14,7 @@ const LEAVES = 3
 
 type Step = (command: string) => Promise<Figures>
 
-export const churn: Workload = {
+export const groupChurnWorkload: Workload = {
   name: 'w12',
   what: `${MEMBERS} members of a KIP-848 group, with one partition each; one leaves; then one in ten restarts per minute`,
   nodes: 1,
@@ -43,7 +43,7 @@ export const churn: Workload = {
   },
 }
 
-async function leaves(stage: Stage, step: Step): Promise<Figures> {
+async function leaves(stage: BenchCluster, step: Step): Promise<Figures> {
   const times: number[] = []
   const cpu: number[] = []
   for (let i = 0; i < LEAVES; i++) {

@@ -8,7 +8,7 @@ import type { Workload } from './workload.ts'
 const MEMBERS = 1000
 const MS_MAX = 660_000
 
-export const crowd: Workload = {
+export const largeGroupWorkload: Workload = {
   name: 'w10',
   what: `${MEMBERS} consumers join a group, with one partition each; then one of them leaves`,
   nodes: 1,

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { buildDriver } from '../../harness/install/compile.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { type Drive, drive } from '../clients/driver.ts'
+import { type LoadDriverOptions, runLoadDriver } from '../clients/driver.ts'
 import { produceFor } from '../clients/kafka-tools.ts'
-import { dropPageCache, type Stage } from '../stage.ts'
-import { fill } from './fill.ts'
+import { dropPageCache, type BenchCluster } from '../stage.ts'
+import { createBacklog } from './fill.ts'
 import type { Workload } from './workload.ts'
 
 /** How long the run continues after the kill. It must exceed Kafka's broker.session.timeout.ms. */
@@ -16,7 +16,7 @@ const RECORDS_PER_SECOND = 1000
 const CLIENT_LOAD_MS = 500
 
 /** Makes librdkafka look for a new leader as fast as it can, so that client backoff does not dominate the result. */
-const eager: Pick<Drive, 'settings' | 'recordBytes' | 'partitions'> = {
+const eager: Pick<LoadDriverOptions, 'settings' | 'recordBytes' | 'partitions'> = {
   partitions: 1,
   recordBytes: 1000,
   settings: [
@@ -32,7 +32,7 @@ const eager: Pick<Drive, 'settings' | 'recordBytes' | 'partitions'> = {
   ],
 }
 
-export const failing: readonly Workload[] = [
+export const failoverWorkloads: readonly Workload[] = [
   {
     name: 'w9-leader',
     what: `SIGKILL of the leader under ${RECORDS_PER_SECOND} records/s: time until the next acknowledgement; all records are consumed`,
@@ -42,7 +42,7 @@ export const failing: readonly Workload[] = [
       const { warmupSeconds } = stage.options
       await stage.open()
       await stage.createTopic('bench', 1)
-      const driving = drive({
+      const driving = runLoadDriver({
         ...eager,
         bootstrap: stage.bootstrap,
         topic: 'bench',
@@ -63,7 +63,7 @@ export const failing: readonly Workload[] = [
     headline: 'recoveryMs',
     run: async (stage) => {
       await stage.open()
-      const { topic } = await fill(stage)
+      const { topic } = await createBacklog(stage)
       await killAll(stage)
       return { recoveryMs: await startAll(stage, topic) }
     },
@@ -88,12 +88,12 @@ export const failing: readonly Workload[] = [
   },
 ]
 
-async function killAll({ processes }: Stage): Promise<void> {
+async function killAll({ processes }: BenchCluster): Promise<void> {
   await Promise.all(processes.ids.map((id) => processes.kill(id)))
 }
 
 /** Resolves with the milliseconds from the start of the nodes' processes to the first acknowledgement. */
-async function startAll({ processes, bootstrap }: Stage, topic: string): Promise<number> {
+async function startAll({ processes, bootstrap }: BenchCluster, topic: string): Promise<number> {
   await buildDriver()
   const client = { ...eager, bootstrap, topic, rate: 100, warmupSeconds: 0, seconds: 1 }
   const restart = async (): Promise<number> => {
@@ -102,12 +102,12 @@ async function startAll({ processes, bootstrap }: Stage, topic: string): Promise
     await Promise.all(processes.ids.map((id) => processes.start(id)))
     return startedAtMs
   }
-  const [{ firstAtMs }, startedAtMs] = await Promise.all([drive(client), restart()])
+  const [{ firstAtMs }, startedAtMs] = await Promise.all([runLoadDriver(client), restart()])
   assert(firstAtMs > startedAtMs, "the client's monotonic clock is not this process's")
   return firstAtMs - startedAtMs
 }
 
-async function killLeader(stage: Stage): Promise<void> {
+async function killLeader(stage: BenchCluster): Promise<void> {
   const leader = await stage.withCluster(async (cluster) => {
     const { topics } = await cluster.refresh(['bench'])
     return topics[0]?.partitions[0]?.leader ?? -1

@@ -1,7 +1,7 @@
 // Creates a backlog: a single-partition topic of the configured size, written in large batches.
 
 import { producerPerformance } from '../clients/kafka-tools.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 
 const RECORD_BYTES = 1000
 const FILL_MS_MAX = 900_000
@@ -12,7 +12,7 @@ export interface Backlog {
   readonly recordBytes: number
 }
 
-export async function fill(stage: Stage): Promise<Backlog> {
+export async function createBacklog(stage: BenchCluster): Promise<Backlog> {
   const topic = 'backlog'
   await stage.createTopic(topic, 1)
   const settings = ['acks=all', 'batch.size=1000000', 'linger.ms=5']

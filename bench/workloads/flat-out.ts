@@ -3,8 +3,8 @@
 import { startJavaClient } from '../clients/java-client.ts'
 import { consumerPerformance } from '../clients/kafka-tools.ts'
 import type { Figures } from '../figures.ts'
-import type { Stage } from '../stage.ts'
-import { type Nodes, nameOn, type Workload } from './workload.ts'
+import type { BenchCluster } from '../stage.ts'
+import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
 interface FlatOut extends Pick<Workload, 'name' | 'what' | 'quick' | 'headline'> {
   readonly partitions: number
@@ -62,17 +62,17 @@ const kinds: readonly FlatOut[] = [
   },
 ]
 
-export function flatOut(nodes: Nodes): Workload[] {
+export function maxThroughputWorkloads(nodes: NodeCount): Workload[] {
   return kinds.map((kind) => ({
     ...kind,
-    name: nameOn(nodes, kind.name),
+    name: workloadName(nodes, kind.name),
     nodes,
     ...(nodes === 1 ? { secured: true } : {}),
     run: (stage) => runFlatOut(stage, kind),
   }))
 }
 
-async function runFlatOut(stage: Stage, kind: FlatOut): Promise<Figures> {
+async function runFlatOut(stage: BenchCluster, kind: FlatOut): Promise<Figures> {
   const { partitions, recordBytes } = kind
   const { seconds, warmupSeconds } = stage.options
   await stage.open()

@@ -2,7 +2,7 @@
 
 import { runOk } from '../../src/chaos/processes/process.ts'
 import type { Figures } from '../figures.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 import { compiledJava } from '../clients/java-client.ts'
 
@@ -12,7 +12,7 @@ const SHARE_CONSUMERS = 8
 const STEADY_RECORDS_PER_SECOND = 5000
 const TIMEOUT_MS = 600_000
 
-export const transactions: Workload = {
+export const transactionWorkload: Workload = {
   name: 'w11',
   what: `a transactional producer commits every 100 ms: 100-byte records, ${PARTITIONS} partitions, a read_committed consumer`,
   nodes: 3,
@@ -20,7 +20,7 @@ export const transactions: Workload = {
   run: (stage) => measure(stage, { main: 'Transactions', partitions: PARTITIONS, size: PARTITIONS }),
 }
 
-export const queue: Workload = {
+export const shareGroupWorkload: Workload = {
   name: 'w13',
   what: `${SHARE_CONSUMERS} share consumers take 100-byte records from one partition`,
   nodes: 3,
@@ -35,7 +35,7 @@ interface JavaProgram {
   readonly size: number
 }
 
-async function measure(stage: Stage, { main, partitions, size }: JavaProgram): Promise<Figures> {
+async function measure(stage: BenchCluster, { main, partitions, size }: JavaProgram): Promise<Figures> {
   const classPath = await compiledJava()
   await stage.open()
   await stage.createTopic(TOPIC, partitions)

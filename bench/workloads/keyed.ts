@@ -3,7 +3,7 @@
 
 import { startJavaClient } from '../clients/java-client.ts'
 import type { Figures } from '../figures.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
 const TOPIC = 'bench'
@@ -13,7 +13,7 @@ const WARMUP_FACTOR = 3
 /** The optimizing compiler would take more CPU time from the servers than it saves the client. */
 const CLIENT_JVM = ['-XX:TieredStopAtLevel=1']
 
-export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
+export const keyedWorkloads: readonly Workload[] = [100, 1000].map((partitions) => ({
   name: `keyed-${partitions}`,
   what:
     `${partitions.toLocaleString('en')} partitions, keyed 1 KB records at 2,000 and then 10,000 records/s, ` +
@@ -23,7 +23,7 @@ export const keyed: readonly Workload[] = [100, 1000].map((partitions) => ({
   run: (stage) => runKeyed(stage, partitions),
 }))
 
-async function runKeyed(stage: Stage, partitions: number): Promise<Figures> {
+async function runKeyed(stage: BenchCluster, partitions: number): Promise<Figures> {
   await stage.open()
   await stage.createTopic(TOPIC, partitions)
   const { warmupSeconds, seconds } = stage.options

@@ -1,15 +1,15 @@
 // W3: end-to-end latency of one record at a time, measured with Kafka's EndToEndLatency.
 
 import { endToEndLatency } from '../clients/kafka-tools.ts'
-import { type Nodes, nameOn, type Workload } from './workload.ts'
+import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
 const RECORD_BYTES = 1000
 /** Converts durations to record counts, because the tool takes only a count. */
 const RECORDS_PER_SECOND = 500
 
-export function oneByOne(nodes: Nodes): Workload {
+export function endToEndLatencyWorkload(nodes: NodeCount): Workload {
   return {
-    name: nameOn(nodes, 'w3-one'),
+    name: workloadName(nodes, 'w3-one'),
     what: '1 partition, 1 KB records, each sent after the previous one was consumed; end-to-end latency',
     nodes,
     headline: 'meanMs',

@@ -1,10 +1,10 @@
 // W3: end-to-end latency at a steady rate, set to a percentage of the slowest system's maximum throughput. A system may still fall
 // behind, because batches are smaller at a steady rate.
 
-import { type Drive, type Driven, drive } from '../clients/driver.ts'
+import { type LoadDriverOptions, type LoadDriverResult, runLoadDriver } from '../clients/driver.ts'
 import type { Figures } from '../figures.ts'
-import type { Stage } from '../stage.ts'
-import { type Nodes, nameOn, type Workload } from './workload.ts'
+import type { BenchCluster } from '../stage.ts'
+import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
 const PARTITIONS = 100
 const RECORD_BYTES = 1000
@@ -12,9 +12,9 @@ const CLIENTS = 4
 const SHARES = [30, 70]
 const PATIENCE_SECONDS = 10
 
-export function openLoop(nodes: Nodes): Workload[] {
+export function openLoopWorkloads(nodes: NodeCount): Workload[] {
   const what = `${PARTITIONS} partitions, 1 KB records, ${CLIENTS} producers, ${CLIENTS} consumers`
-  const most = nameOn(nodes, 'w3-most')
+  const most = workloadName(nodes, 'w3-most')
   return [
     {
       name: most,
@@ -28,7 +28,7 @@ export function openLoop(nodes: Nodes): Workload[] {
       },
     },
     ...SHARES.map((share): Workload => ({
-      name: nameOn(nodes, `w3-${share}`),
+      name: workloadName(nodes, `w3-${share}`),
       what: `${what}, at ${share}% of the slowest system's rate in ${most}; end-to-end latency from the scheduled send time`,
       nodes,
       headline: 'p99Ms',
@@ -44,14 +44,14 @@ export function openLoop(nodes: Nodes): Workload[] {
 }
 
 async function runOpenLoop(
-  stage: Stage,
-  pace: Pick<Drive, 'rate' | 'patience'>,
-): Promise<{ readonly driven: Driven; readonly costs: Figures }> {
+  stage: BenchCluster,
+  pace: Pick<LoadDriverOptions, 'rate' | 'patience'>,
+): Promise<{ readonly driven: LoadDriverResult; readonly costs: Figures }> {
   const { warmupSeconds, seconds } = stage.options
   await stage.open()
   await stage.createTopic('bench', PARTITIONS)
   const { result: driven, costs } = await stage.measured(() =>
-    drive({
+    runLoadDriver({
       bootstrap: stage.bootstrap,
       topic: 'bench',
       partitions: PARTITIONS,

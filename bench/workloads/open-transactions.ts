@@ -9,7 +9,7 @@ import { findTransaction } from '../../src/client/transactions/admin-transaction
 import { initProducerId } from '../../src/protocol/messages/init-producer-id.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/records/build.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
 const TOPIC = 'bench'
@@ -79,13 +79,13 @@ async function beginOne(cluster: Cluster, lane: RequestLane, index: number): Pro
   throwIfError(responses[0]!.partitionResponses[0]!.errorCode, 'Produce')
 }
 
-async function megabytesPerNode(stage: Stage): Promise<number> {
+async function megabytesPerNode(stage: BenchCluster): Promise<number> {
   await sleep(CALM_DOWN_MS)
   return stage.residentMegabytes() / stage.options.nodes
 }
 
 /** Kills a coordinator, and measures the time until another node describes one of its transactions as open. */
-async function failOver(stage: Stage, cluster: Cluster): Promise<number> {
+async function failOver(stage: BenchCluster, cluster: Cluster): Promise<number> {
   const before = await findTransaction(cluster, idOf(0))
   assert.ok(before !== undefined)
   const killedMs = performance.now()

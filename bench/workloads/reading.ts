@@ -1,10 +1,10 @@
 // W6: reading a backlog from disk, reading a backlog during heavy writes, and many consumers reading the tail.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { drive } from '../clients/driver.ts'
+import { runLoadDriver } from '../clients/driver.ts'
 import { consumerPerformance } from '../clients/kafka-tools.ts'
 import { dropPageCache } from '../stage.ts'
-import { fill } from './fill.ts'
+import { createBacklog } from './fill.ts'
 import type { Workload } from './workload.ts'
 
 const BUSY_PARTITIONS = 32
@@ -13,7 +13,7 @@ const RECORDS_PER_SECOND = 10_000
 const RECORD_BYTES = 1000
 const READ_MS_MAX = 600_000
 
-export const reading: readonly Workload[] = [
+export const readWorkloads: readonly Workload[] = [
   {
     name: 'w6-cold',
     what: '1 partition, draining a backlog after the page cache was dropped',
@@ -21,7 +21,7 @@ export const reading: readonly Workload[] = [
     headline: 'readMegabytesPerSecond',
     run: async (stage) => {
       await stage.open()
-      const { topic, records, recordBytes } = await fill(stage)
+      const { topic, records, recordBytes } = await createBacklog(stage)
       dropPageCache()
       const where = { access: stage.access, topic, recordBytes }
       const { result, costs } = await stage.measured(() => consumerPerformance(where, records, READ_MS_MAX))
@@ -36,9 +36,9 @@ export const reading: readonly Workload[] = [
     run: async (stage) => {
       const { warmupSeconds, seconds } = stage.options
       await stage.open()
-      const backlog = await fill(stage)
+      const backlog = await createBacklog(stage)
       await stage.createTopic('bench', BUSY_PARTITIONS)
-      const writing = drive({
+      const writing = runLoadDriver({
         bootstrap: stage.bootstrap,
         topic: 'bench',
         partitions: BUSY_PARTITIONS,
@@ -65,7 +65,7 @@ export const reading: readonly Workload[] = [
       await stage.open()
       await stage.createTopic('bench', 1)
       const { result, costs } = await stage.measured(() =>
-        drive({
+        runLoadDriver({
           bootstrap: stage.bootstrap,
           topic: 'bench',
           partitions: 1,

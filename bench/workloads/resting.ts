@@ -2,7 +2,7 @@
 
 import { sleep } from '../../src/chaos/processes/process.ts'
 import type { Figures } from '../figures.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
 const TOPICS = 10
@@ -10,7 +10,7 @@ const TOPICS = 10
 const PARTITIONS_PER_TOPIC = 1000
 const CALM_DOWN_MS = 5_000
 
-export const resting: readonly Workload[] = [
+export const idleWorkloads: readonly Workload[] = [
   {
     name: 'w8-start',
     what: 'time from process start on an empty data directory to the first response; then idle',
@@ -35,7 +35,7 @@ export const resting: readonly Workload[] = [
   },
 ]
 
-async function idle(stage: Stage): Promise<Figures> {
+async function idle(stage: BenchCluster): Promise<Figures> {
   await sleep(CALM_DOWN_MS)
   const { seconds } = stage.options
   const { costs } = await stage.measured(() => sleep(seconds * 1000))

@@ -1,17 +1,17 @@
 // W4: many concurrent producers that send one record per request.
 
-import { drive } from '../clients/driver.ts'
+import { runLoadDriver } from '../clients/driver.ts'
 import { consumerPerformance } from '../clients/kafka-tools.ts'
-import { type Nodes, nameOn, type Workload } from './workload.ts'
+import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
 const PARTITIONS = 32
 const RECORD_BYTES = 100
 const IN_FLIGHT = 5
 const READ_MS_MAX = 600_000
 
-export function singleRecords(nodes: Nodes): Workload {
+export function singleRecords(nodes: NodeCount): Workload {
   return {
-    name: nameOn(nodes, 'w4'),
+    name: workloadName(nodes, 'w4'),
     what: `one 100-byte record per request, ${PARTITIONS} producers over ${PARTITIONS} partitions, ${IN_FLIGHT} in flight each`,
     nodes,
     headline: 'recordsPerSecond',
@@ -21,7 +21,7 @@ export function singleRecords(nodes: Nodes): Workload {
       await stage.open()
       await stage.createTopic('bench', PARTITIONS)
       const { result, costs } = await stage.measured(() =>
-        drive({
+        runLoadDriver({
           bootstrap: stage.bootstrap,
           topic: 'bench',
           partitions: PARTITIONS,

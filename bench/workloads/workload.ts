@@ -1,25 +1,25 @@
 // The interface of a benchmark workload. `run` receives a system that has not been started yet.
 
 import type { FigureName, Figures } from '../figures.ts'
-import type { Stage } from '../stage.ts'
+import type { BenchCluster } from '../stage.ts'
 
-export type Nodes = 1 | 3
+export type NodeCount = 1 | 3
 
 export interface Workload {
   /** The name that selects the workload on the command line. */
   readonly name: string
   readonly what: string
-  readonly nodes: Nodes
+  readonly nodes: NodeCount
   /** The metric by which the systems are compared. */
   readonly headline: FigureName
   /** Set if the workload's clients can authenticate, so that it also runs on the secured systems. */
   readonly secured?: true
   /** Part of `--quick`. */
   readonly quick?: true
-  run(stage: Stage): Promise<Figures>
+  run(stage: BenchCluster): Promise<Figures>
 }
 
 /** The three-node variants of the single-node workloads are called W7. */
-export function nameOn(nodes: Nodes, name: string): string {
+export function workloadName(nodes: NodeCount, name: string): string {
   return nodes === 1 ? name : `w7-${name}`
 }

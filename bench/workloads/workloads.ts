@@ -1,37 +1,37 @@
 // All workloads, in the order in which they are run.
 
-import { churn } from './churn.ts'
-import { crowd } from './crowd.ts'
-import { failing } from './failing.ts'
-import { flatOut } from './flat-out.ts'
-import { queue, transactions } from './java-programs.ts'
-import { keyed } from './keyed.ts'
-import { oneByOne } from './one-by-one.ts'
-import { openLoop } from './open-loop.ts'
+import { groupChurnWorkload } from './churn.ts'
+import { largeGroupWorkload } from './crowd.ts'
+import { failoverWorkloads } from './failing.ts'
+import { maxThroughputWorkloads } from './flat-out.ts'
+import { shareGroupWorkload, transactionWorkload } from './java-programs.ts'
+import { keyedWorkloads } from './keyed.ts'
+import { endToEndLatencyWorkload } from './one-by-one.ts'
+import { openLoopWorkloads } from './open-loop.ts'
 import { openTransactions } from './open-transactions.ts'
-import { reading } from './reading.ts'
-import { resting } from './resting.ts'
+import { readWorkloads } from './reading.ts'
+import { idleWorkloads } from './resting.ts'
 import { singleRecords } from './single-records.ts'
-import type { Nodes, Workload } from './workload.ts'
+import type { NodeCount, Workload } from './workload.ts'
 
-const onNodes = (nodes: Nodes): Workload[] => [
-  ...flatOut(nodes),
-  oneByOne(nodes),
-  ...openLoop(nodes),
+const onNodes = (nodes: NodeCount): Workload[] => [
+  ...maxThroughputWorkloads(nodes),
+  endToEndLatencyWorkload(nodes),
+  ...openLoopWorkloads(nodes),
   singleRecords(nodes),
 ]
 
 export const workloads: readonly Workload[] = [
-  ...keyed,
+  ...keyedWorkloads,
   ...onNodes(1),
-  ...reading,
+  ...readWorkloads,
   ...onNodes(3),
-  ...resting,
-  ...failing,
-  crowd,
-  transactions,
-  churn,
-  queue,
+  ...idleWorkloads,
+  ...failoverWorkloads,
+  largeGroupWorkload,
+  transactionWorkload,
+  groupChurnWorkload,
+  shareGroupWorkload,
   openTransactions,
 ]
 

@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { filled } from './client.ts'
+import { expandPath } from './client.ts'
 
 test('path parameters are substituted, and the other values are returned', () => {
-  assert.deepEqual(filled('/topics/{name}/records', { name: 'a/b $& ü', key: 'k', limit: 5 }), {
+  assert.deepEqual(expandPath('/topics/{name}/records', { name: 'a/b $& ü', key: 'k', limit: 5 }), {
     target: '/topics/a%2Fb%20%24%26%20%C3%BC/records',
     others: { key: 'k', limit: 5 },
   })
-  assert.deepEqual(filled('/topics', { name: 'a' }), { target: '/topics', others: { name: 'a' } })
+  assert.deepEqual(expandPath('/topics', { name: 'a' }), { target: '/topics', others: { name: 'a' } })
 })
 
 test('names that a browser would remove from a path go into the query', () => {
   for (const id of ['', '.', '..']) {
-    assert.equal(filled('/groups/{id}/offsets', { id }).target, `/groups/-/offsets?id=${id}`)
+    assert.equal(expandPath('/groups/{id}/offsets', { id }).target, `/groups/-/offsets?id=${id}`)
   }
 })

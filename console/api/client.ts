@@ -1,7 +1,7 @@
 // The HTTP API client for the node that served this page. It prompts for a login when the node requires one.
 
 import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-path.ts'
-import type { AnswerOf, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
+import type { OperationResponse, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
 import type { OperationAt, PathOf } from '../../src/admin/api/operations.ts'
 import { Cell } from '../live/cell.ts'
 import { REGISTRY_PATH } from './registry.ts'
@@ -26,7 +26,7 @@ export function invalidInput(message: string): ApiError {
 }
 
 /** The arguments of a GET request: path parameters and query parameters. Empty values are omitted. */
-export type Asked<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<OperationAt<'GET', Path>>
+export type GetParams<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<OperationAt<'GET', Path>>
 type Values = Readonly<Record<string, unknown>>
 
 export class Api {
@@ -50,12 +50,12 @@ export class Api {
 
   async get<Path extends PathOf<'GET'>>(
     path: Path,
-    asked: Asked<Path>,
+    asked: GetParams<Path>,
     signal?: AbortSignal,
-  ): Promise<AnswerOf<OperationAt<'GET', Path>>> {
-    const { target, others } = filled(path, asked as Values)
-    const answer = await this.ask('GET', withQuery(target, others), undefined, signal)
-    return (await answer.json()) as AnswerOf<OperationAt<'GET', Path>>
+  ): Promise<OperationResponse<OperationAt<'GET', Path>>> {
+    const { target, others } = expandPath(path, asked as Values)
+    const answer = await this.request('GET', withQuery(target, others), undefined, signal)
+    return (await answer.json()) as OperationResponse<OperationAt<'GET', Path>>
   }
 
   /** Sends a mutating request. Values that are not path parameters form the body. Returns undefined for an empty response. */
@@ -63,11 +63,11 @@ export class Api {
     method: M,
     path: Path,
     asked: ParamsOf<Path> & BodyOf<OperationAt<M, Path>>,
-  ): Promise<AnswerOf<OperationAt<M, Path>>> {
-    const { target, others } = filled(path, asked as Values)
+  ): Promise<OperationResponse<OperationAt<M, Path>>> {
+    const { target, others } = expandPath(path, asked as Values)
     const body = Object.keys(others).length === 0 ? undefined : others
-    const answer = await this.ask(method, target, body)
-    return (answer.status === 204 ? undefined : await answer.json()) as AnswerOf<OperationAt<M, Path>>
+    const answer = await this.request(method, target, body)
+    return (answer.status === 204 ? undefined : await answer.json()) as OperationResponse<OperationAt<M, Path>>
   }
 
   /** Reads from the schema registry. */
@@ -77,7 +77,7 @@ export class Api {
   }
 
   /** Sends a request and throws `ApiError` on failure. `target` is the expanded path with its query string. */
-  ask(method: Method, target: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
+  request(method: Method, target: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
     return this.#fetch(method, API_PATH + target, body, signal)
   }
 
@@ -117,7 +117,7 @@ async function refusalOf(answer: Response): Promise<ApiError> {
 const NO_SEGMENTS: readonly string[] = ['', '.', '..']
 
 /** Substitutes the path parameters, and returns the resulting path and the remaining values. */
-export function filled(path: PathOf<Method>, values: Values): { readonly target: string; readonly others: Values } {
+export function expandPath(path: PathOf<Method>, values: Values): { readonly target: string; readonly others: Values } {
   let target: string = path
   const others: Record<string, unknown> = {}
   const query = new URLSearchParams()

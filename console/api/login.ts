@@ -2,11 +2,11 @@
 
 import { Cell } from '../live/cell.ts'
 import { ApiError, type Api } from './client.ts'
-import type { WhoIsAsking } from './types.ts'
+import type { ConsoleSession } from './types.ts'
 
 export class Login {
   /** The current session. Undefined until the node has reported it. */
-  readonly who = new Cell<WhoIsAsking | undefined>(undefined)
+  readonly who = new Cell<ConsoleSession | undefined>(undefined)
   readonly #api: Api
   /** The principal whose data the page shows. */
   #shown: string | undefined
@@ -16,7 +16,7 @@ export class Login {
   }
 
   /** Loads the current session. Resolves even if the node does not respond, because the next request reports that. */
-  async recognise(): Promise<void> {
+  async loadSession(): Promise<void> {
     try {
       const who = await this.#api.get('/session', {}, AbortSignal.timeout(2000))
       this.who.set(who)
@@ -25,7 +25,7 @@ export class Login {
     } catch (error) {
       if (error instanceof ApiError && error.status === 401 && this.#api.hasToken) {
         this.#api.forgetToken()
-        return this.recognise()
+        return this.loadSession()
       }
       if (!(error instanceof ApiError) && !(error instanceof DOMException)) throw error
     }
@@ -36,7 +36,7 @@ export class Login {
     this.#api.forgetToken()
     await this.#api.send('POST', '/session', { user, password })
     if (this.#shown !== undefined && this.#shown !== `User:${user}`) location.reload()
-    else await this.recognise()
+    else await this.loadSession()
   }
 
   async logOut(): Promise<void> {
@@ -46,12 +46,12 @@ export class Login {
 
   async useToken(token: string): Promise<void> {
     this.#api.useToken(token)
-    await this.recognise()
+    await this.loadSession()
   }
 }
 
 /** The display name of the user: `User:alice` is shown as `alice`. */
-export function nameOf({ principal, by }: WhoIsAsking): string {
+export function userDisplayName({ principal, by }: ConsoleSession): string {
   if (by === 'token') return 'Authenticated by token'
   return principal === null || by === 'nothing' ? 'Not logged in' : principal.replace(/^User:/, '')
 }

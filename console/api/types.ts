@@ -1,10 +1,10 @@
 // Type aliases for the HTTP API responses that the console reads. They derive from the API's table of operations, which documents
 // each field. Only types are imported, so no server code ends up in the page.
 
-import type { AnswerOf, BodyOf } from '../../src/admin/api/operation.ts'
+import type { OperationResponse, BodyOf } from '../../src/admin/api/operation.ts'
 import type { Operations } from '../../src/admin/api/operations.ts'
 
-type Answer<Name extends keyof Operations> = AnswerOf<Operations[Name]>
+type Answer<Name extends keyof Operations> = OperationResponse<Operations[Name]>
 
 export type ClusterStatus = Answer<'cluster'>
 export type NodeStatus = ClusterStatus['nodes'][number]
@@ -13,7 +13,7 @@ export type Reassignments = Answer<'reassignments'>
 
 /** A node that is down has no counters. */
 export type NodeStats = Answer<'stats'>['nodes'][number]
-export type UpStats = Extract<NodeStats, { up: true }>
+export type LiveNodeStats = Extract<NodeStats, { up: true }>
 export type StatsHistory = Answer<'statsHistory'>
 
 export type ClusterEvent = Answer<'events'>['events'][number]
@@ -28,20 +28,20 @@ export type ConfigChange = BodyOf<Operations['changeTopicConfigs']>
 export type RecordPage = Answer<'records'>
 export type RecordRow = RecordPage['records'][number]
 /** The bytes of a key or value: text if they are valid text, otherwise base64. */
-export type Data = RecordRow['value']
+export type RecordData = RecordRow['value']
 
 export type GroupPage = Answer<'groups'>
 export type GroupRow = GroupPage['groups'][number]
 export type GroupDetail = Answer<'group'>
 export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
-export type QueueFigures = NonNullable<GroupDetail['queue']>
+export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 
 export type LinkPage = Answer<'links'>
 export type TransactionPage = Answer<'transactions'>
 export type TransactionRow = TransactionPage['transactions'][number]
 export type TransactionDetail = Answer<'transaction'>
-export type HeldPartition = Answer<'topicTransactions'>['partitions'][number]
+export type HeldBackPartition = Answer<'topicTransactions'>['partitions'][number]
 
 export type OffsetMove = Answer<'resetOffsets'>['offsets'][number]
 
@@ -53,4 +53,4 @@ export type QuotaRow = Answer<'quotas'>['quotas'][number]
 
 export type ChaosReport = Answer<'chaosReports'>['reports'][number]
 
-export type WhoIsAsking = Answer<'session'>
+export type ConsoleSession = Answer<'session'>

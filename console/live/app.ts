@@ -4,15 +4,15 @@ import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { Api } from '../api/client.ts'
 import type { Login } from '../api/login.ts'
-import type { Lags } from './lags.ts'
-import type { Live } from './live.ts'
+import type { LagHistory } from './lags.ts'
+import type { LiveCluster } from './live.ts'
 import type { Notice } from './notice.ts'
 
 export interface App {
   readonly api: Api
   readonly login: Login
-  readonly live: Live
-  readonly lags: Lags
+  readonly live: LiveCluster
+  readonly lags: LagHistory
   /** The message that confirms the last action. Screen readers announce it. */
   readonly done: Notice
 }

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { NodeStats, UpStats } from '../api/types.ts'
-import { largest, latest, rates, withHistory, withSamples } from './history.ts'
+import type { NodeStats, LiveNodeStats } from '../api/types.ts'
+import { maxCurves, latestSample, rateCurves, statsByNode, withSamples } from './history.ts'
 
 const none = { p50: null, p99: null, max: null }
 
-function sample(second: number, producedBytes: number, p99: number | null = null): UpStats {
+function sample(second: number, producedBytes: number, p99: number | null = null): LiveNodeStats {
   return {
     nodeId: 1,
     atMs: second * 1000,
@@ -34,33 +34,33 @@ function sample(second: number, producedBytes: number, p99: number | null = null
 }
 
 const of = (...samples: NodeStats[]) => withSamples(new Map(), samples, 1000)
-const produced = ({ producedBytes }: UpStats): number => producedBytes
+const produced = ({ producedBytes }: LiveNodeStats): number => producedBytes
 
 test('a constant rate is a flat line, however it was sampled', () => {
   const uneven = [100, 103, 107, 108, 116, 120].map((second) => sample(second, second * 50))
-  assert.deepEqual(rates(of(...uneven), [1], produced), { times: [105, 110, 115, 120], lines: [[50, 50, 50, 50]] })
+  assert.deepEqual(rateCurves(of(...uneven), [1], produced), { times: [105, 110, 115, 120], lines: [[50, 50, 50, 50]] })
 })
 
 test('a restart or missing samples leave a gap', () => {
   const anew = of(sample(100, 1000), sample(105, 2000), sample(110, 10), sample(115, 110))
-  assert.deepEqual(rates(anew, [1], produced).lines, [[200, null, 20]])
+  assert.deepEqual(rateCurves(anew, [1], produced).lines, [[200, null, 20]])
   const down: NodeStats = { nodeId: 1, atMs: 105_000, up: false }
   const gone = of(sample(100, 0), down, sample(110, 100), sample(115, 200))
-  assert.deepEqual(rates(gone, [1], produced).lines, [[null, null, 20]])
+  assert.deepEqual(rateCurves(gone, [1], produced).lines, [[null, null, 20]])
   const silent = of(sample(100, 0), sample(130, 100), sample(135, 150))
-  assert.deepEqual(rates(silent, [1], produced).lines[0]?.at(-1), 10)
-  assert.deepEqual(rates(silent, [1], produced).lines[0]?.at(-3), null)
+  assert.deepEqual(rateCurves(silent, [1], produced).lines[0]?.at(-1), 10)
+  assert.deepEqual(rateCurves(silent, [1], produced).lines[0]?.at(-3), null)
 })
 
 test('a latency curve shows the slowest node', () => {
-  const history = withHistory({
+  const history = statsByNode({
     intervalSeconds: 5,
     nodes: [
       { nodeId: 1, samples: [sample(100, 0, 3), sample(105, 0, 4)] },
       { nodeId: 2, samples: [sample(100, 0, 9), sample(105, 0)] },
     ],
   })
-  assert.deepEqual(largest(history, [(one) => one.produceMs.p99]).lines, [[4]])
+  assert.deepEqual(maxCurves(history, [(one) => one.produceMs.p99]).lines, [[4]])
 })
 
 test('samples are kept for the requested time, and a node that is down has no latest sample', () => {
@@ -70,7 +70,7 @@ test('samples are kept for the requested time, and a node that is down has no la
     after.get(1)?.map(({ atMs }) => atMs),
     [150_000, 200_000],
   )
-  assert.equal(latest(after, 1)?.producedBytes, 7)
-  assert.equal(latest(withSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1), undefined)
-  assert.deepEqual(rates(new Map(), [1], produced), { times: [], lines: [[]] })
+  assert.equal(latestSample(after, 1)?.producedBytes, 7)
+  assert.equal(latestSample(withSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1), undefined)
+  assert.deepEqual(rateCurves(new Map(), [1], produced), { times: [], lines: [[]] })
 })

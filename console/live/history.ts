@@ -1,10 +1,10 @@
 // Each node's statistics of the last few minutes, and the chart curves derived from them. Counters are cumulative since the node
 // started, so charts show their rate of increase.
 
-import type { NodeStats, StatsHistory, UpStats } from '../api/types.ts'
+import type { NodeStats, StatsHistory, LiveNodeStats } from '../api/types.ts'
 
 /** Samples of each node, oldest first. */
-export type History = ReadonlyMap<number, readonly NodeStats[]>
+export type StatsByNode = ReadonlyMap<number, readonly NodeStats[]>
 
 /** Chart data: each line has one value per entry of `times`, or null where the value is unknown. */
 export interface Curves {
@@ -17,11 +17,11 @@ export const STEP_SECONDS = 5
 /** Samples that are further apart than this are not interpolated and leave a gap. */
 const GAP_SECONDS_MAX = 15
 
-export function withHistory({ nodes }: StatsHistory): History {
+export function statsByNode({ nodes }: StatsHistory): StatsByNode {
   return new Map(nodes.map(({ nodeId, samples }) => [nodeId, samples]))
 }
 
-export function withSamples(history: History, samples: readonly NodeStats[], keepSeconds: number): History {
+export function withSamples(history: StatsByNode, samples: readonly NodeStats[], keepSeconds: number): StatsByNode {
   const next = new Map(history)
   for (const sample of samples) {
     const oldestMs = sample.atMs - keepSeconds * 1000
@@ -32,13 +32,17 @@ export function withSamples(history: History, samples: readonly NodeStats[], kee
 }
 
 /** The newest sample of a node, if it is up. */
-export function latest(history: History, nodeId: number): UpStats | undefined {
+export function latestSample(history: StatsByNode, nodeId: number): LiveNodeStats | undefined {
   const sample = history.get(nodeId)?.at(-1)
   return sample?.up === true ? sample : undefined
 }
 
 /** The per-second rate of a counter, with one line per node. */
-export function rates(history: History, nodes: readonly number[], counter: (sample: UpStats) => number): Curves {
+export function rateCurves(
+  history: StatsByNode,
+  nodes: readonly number[],
+  counter: (sample: LiveNodeStats) => number,
+): Curves {
   return curves(history, nodes, (samples, second) => {
     const before = countAt(samples, second - STEP_SECONDS, counter)
     const after = countAt(samples, second, counter)
@@ -49,7 +53,7 @@ export function rates(history: History, nodes: readonly number[], counter: (samp
 }
 
 /** The maximum across all nodes of a gauge such as latency, with one line for each of `values`. */
-export function largest(history: History, values: readonly ((sample: UpStats) => number | null)[]): Curves {
+export function maxCurves(history: StatsByNode, values: readonly ((sample: LiveNodeStats) => number | null)[]): Curves {
   const nodes = [...history.keys()]
   const lines = values.map((value) => {
     const each = curves(history, nodes, (samples, second) => {
@@ -65,7 +69,7 @@ export function largest(history: History, values: readonly ((sample: UpStats) =>
 }
 
 function curves(
-  history: History,
+  history: StatsByNode,
   nodes: readonly number[],
   at: (samples: readonly NodeStats[], second: number) => number | null,
 ): Curves {
@@ -80,7 +84,7 @@ function curves(
 }
 
 /** The chart's time points, aligned to multiples of the step so that curves do not jitter as they scroll. */
-function times(history: History): number[] {
+function times(history: StatsByNode): number[] {
   const all = [...history.values()]
   const first = Math.min(...all.map((samples) => samples[0]?.atMs ?? Infinity)) / 1000
   const ends = all.map((samples) => (samples.at(-1)?.atMs ?? -Infinity) / 1000)
@@ -95,7 +99,11 @@ function times(history: History): number[] {
 }
 
 /** The counter's value at `second`, interpolated linearly between two samples. */
-function countAt(samples: readonly NodeStats[], second: number, counter: (sample: UpStats) => number): number | null {
+function countAt(
+  samples: readonly NodeStats[],
+  second: number,
+  counter: (sample: LiveNodeStats) => number,
+): number | null {
   const ms = second * 1000
   const index = firstAtOrAfter(samples, ms)
   const after = samples[index]

@@ -11,7 +11,7 @@ interface Point {
 
 const POINTS_KEPT = 720
 
-export class Lags {
+export class LagHistory {
   readonly points = new Cell<ReadonlyMap<string, readonly Point[]>>(new Map())
 
   add(groups: readonly Pick<GroupRow, 'id' | 'lag'>[], atMs: number): void {

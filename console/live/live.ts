@@ -4,12 +4,12 @@ import { ApiError, type Api } from '../api/client.ts'
 import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
 import type { ClusterEvent, ClusterStatus, NodeStats } from '../api/types.ts'
 import { Cell } from './cell.ts'
-import { moveOn } from './move-on.ts'
-import { type History, withHistory, withSamples } from './history.ts'
+import { failOverToOtherNode } from './move-on.ts'
+import { type StatsByNode, statsByNode, withSamples } from './history.ts'
 
 const HISTORY_SECONDS = 900
 const EVENTS_KEPT = 2000
-const AGAIN_MS = 2000
+const RECONNECT_MS = 2000
 /** The reconnect delay after an authorization failure. ACLs rarely change. */
 const REFUSED_MS = 30_000
 /** The stream counts as lost after this much silence. Statistics arrive every two seconds. */
@@ -18,14 +18,14 @@ const SILENT_MS_MAX = 7000
 /** The state of the event stream. `refused` means that the user is not authorized to read it. */
 export type Connection = 'connecting' | 'live' | 'lost' | 'refused'
 
-export class Live {
+export class LiveCluster {
   readonly connection = new Cell<Connection>('connecting')
   /** When the stream last delivered data, as Unix time in milliseconds, or 0 if it never has. */
   heardMs = 0
   readonly cluster = new Cell<ClusterStatus | undefined>(undefined)
   /** The error that explains why the cluster state is unavailable. */
   readonly problem = new Cell<ApiError | undefined>(undefined)
-  readonly history = new Cell<History>(new Map())
+  readonly history = new Cell<StatsByNode>(new Map())
   /** Oldest first. */
   readonly events = new Cell<readonly ClusterEvent[]>([])
   readonly #api: Api
@@ -44,8 +44,8 @@ export class Live {
       await this.#follow()
       silences = this.heardMs > heardMs || this.connection.value !== 'lost' ? 0 : silences + 1
       // Fail over only after an attempt that received nothing, because a node that is merely restarting is back by then.
-      if (silences > 0) await moveOn(this.cluster.value)
-      await pause(this.connection.value === 'refused' ? REFUSED_MS : AGAIN_MS)
+      if (silences > 0) await failOverToOtherNode(this.cluster.value)
+      await pause(this.connection.value === 'refused' ? REFUSED_MS : RECONNECT_MS)
     }
   }
 
@@ -57,7 +57,7 @@ export class Live {
     }
     document.addEventListener('visibilitychange', onChange)
     try {
-      const answer = await this.#api.ask('GET', '/stream', undefined, hidden.signal)
+      const answer = await this.#api.request('GET', '/stream', undefined, hidden.signal)
       this.connection.set('live')
       // The history is loaded after the stream has opened, so that no event is missed in between.
       await Promise.all([this.#read(answer), this.#loadPast(hidden.signal)])
@@ -75,7 +75,7 @@ export class Live {
       this.#api.get('/stats/history', { seconds: HISTORY_SECONDS }, signal),
       this.#api.get('/events', { limit: EVENTS_KEPT }, signal),
     ])
-    this.history.set(withHistory(history))
+    this.history.set(statsByNode(history))
     this.events.set(merged(events, this.events.value))
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeStatus } from '../api/types.ts'
-import { othersOf } from './others.ts'
+import { otherNodeAddresses } from './others.ts'
 
 test('lists the other nodes, those that were up first, and omits nodes without an HTTP address', () => {
   const node = (nodeId: number, up: boolean, http: string | null): NodeStatus => ({
@@ -18,6 +18,6 @@ test('lists the other nodes, those that were up first, and omits nodes without a
     bootId: null,
   })
   const nodes = [node(1, true, 'a:1'), node(2, false, 'b:2'), node(3, true, 'c:3')]
-  assert.deepEqual(othersOf({ nodeId: 1, nodes }), ['c:3', 'b:2'])
-  assert.deepEqual(othersOf({ nodeId: 3, nodes: [...nodes, node(4, true, null)] }), ['a:1', 'b:2'])
+  assert.deepEqual(otherNodeAddresses({ nodeId: 1, nodes }), ['c:3', 'b:2'])
+  assert.deepEqual(otherNodeAddresses({ nodeId: 3, nodes: [...nodes, node(4, true, null)] }), ['a:1', 'b:2'])
 })

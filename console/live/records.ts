@@ -1,9 +1,9 @@
 // Reads the records of a topic page by page, forwards or backwards, and follows new ones as they arrive.
 
-import { ApiError, type Api, type Asked } from '../api/client.ts'
+import { ApiError, type Api, type GetParams } from '../api/client.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
 import type { PrimitiveFormat } from '../../src/base/primitive-formats.ts'
-import { NO_COUNTS, type ScanCounts, withPage } from './scan-counts.ts'
+import { NO_COUNTS, type ScanCounts, addScanCounts } from './scan-counts.ts'
 import { readTime } from '../words/when.ts'
 import { Cell } from './cell.ts'
 
@@ -27,7 +27,7 @@ export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number],
   readonly valueFormat: '' | PrimitiveFormat
 }
 
-export interface Reading extends ScanCounts {
+export interface RecordListState extends ScanCounts {
   /** In the order of the search: newest first, or oldest first. */
   readonly records: readonly RecordRow[]
   readonly busy: boolean
@@ -40,7 +40,7 @@ export interface Reading extends ScanCounts {
   readonly waiting: number
 }
 
-type Start = Omit<Asked<'/topics/{name}/records'>, 'name'>
+type Start = Omit<GetParams<'/topics/{name}/records'>, 'name'>
 
 /** A contiguous run of the newest records. `older` maps each partition to the offset below which more may exist. */
 interface Tail {
@@ -69,7 +69,7 @@ function filtersOf(search: Search): Start {
 }
 
 export class RecordReader {
-  readonly state = new Cell<Reading>({
+  readonly state = new Cell<RecordListState>({
     records: [],
     busy: true,
     hasMore: false,
@@ -188,7 +188,7 @@ export class RecordReader {
 
   #restart(page: RecordPage): void {
     this.#next = page.next
-    this.#change({ ...withPage(NO_COUNTS, page), error: undefined })
+    this.#change({ ...addScanCounts(NO_COUNTS, page), error: undefined })
     this.#keep({ records: page.records.toReversed(), older: offsetsOf(page.older) })
     if (!page.atEnd) throw new ApiError(0, 'INCOMPLETE', INCOMPLETE)
   }
@@ -205,7 +205,7 @@ export class RecordReader {
   }
 
   #count(page: RecordPage): void {
-    this.#change({ ...withPage(this.state.value, page), error: undefined })
+    this.#change({ ...addScanCounts(this.state.value, page), error: undefined })
   }
 
   #ask(start: Start): Promise<RecordPage> {
@@ -229,7 +229,7 @@ export class RecordReader {
     }
   }
 
-  #change(some: Partial<Reading>): void {
+  #change(some: Partial<RecordListState>): void {
     this.state.set({ ...this.state.value, ...some })
   }
 }

@@ -12,7 +12,7 @@ export interface ScanCounts {
 
 export const NO_COUNTS: ScanCounts = { scanned: 0, undecoded: 0, untested: undefined, field: undefined }
 
-export function withPage(before: ScanCounts, page: RecordPage): ScanCounts {
+export function addScanCounts(before: ScanCounts, page: RecordPage): ScanCounts {
   return {
     scanned: before.scanned + page.scanned,
     undecoded: before.undecoded + (page.undecoded ?? 0),

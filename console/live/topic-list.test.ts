@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Api, Asked } from '../api/client.ts'
+import type { Api, GetParams } from '../api/client.ts'
 import type { TopicRow } from '../api/types.ts'
-import { allTopics, type TopicList } from './topic-list.ts'
+import { loadAllTopics, type TopicList } from './topic-list.ts'
 
 /** A fake API of a node with `count` topics. */
 function nodeWith(count: number) {
   const topics = Array.from({ length: count }, (_, i) => ({ name: String(1000 + i) }) as TopicRow)
-  const asked: Asked<'/topics'>[] = []
-  const get = (_path: string, query: Asked<'/topics'>): Promise<never> => {
+  const asked: GetParams<'/topics'>[] = []
+  const get = (_path: string, query: GetParams<'/topics'>): Promise<never> => {
     asked.push(query)
     const rest = topics.filter(({ name }) => name > String(query.after ?? ''))
     const page = rest.slice(0, Number(query.limit))
@@ -22,7 +22,7 @@ async function listed(count: number) {
   const node = nodeWith(count)
   const early: TopicList[] = []
   const { signal } = new AbortController()
-  const all = await allTopics(node, { internal: true }, signal, (first) => early.push(first))
+  const all = await loadAllTopics(node, { internal: true }, signal, (first) => early.push(first))
   assert.deepEqual(all, { rows: node.topics, next: null })
   assert.ok(node.asked.every(({ internal }) => internal === true))
   return { early, questions: node.asked.length }

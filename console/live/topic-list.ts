@@ -1,6 +1,6 @@
 // Loads all topics page by page, so that the first ones appear immediately.
 
-import type { Api, Asked } from '../api/client.ts'
+import type { Api, GetParams } from '../api/client.ts'
 import type { TopicRow } from '../api/types.ts'
 
 /** The first page is small so that it loads quickly. Later pages stay small so that they do not delay a search. */
@@ -15,30 +15,30 @@ export interface TopicList {
   readonly next: string | null
 }
 
-type Query = Asked<'/topics'>
+type Query = GetParams<'/topics'>
 type Asking = Pick<Api, 'get'>
 
-export async function allTopics(
+export async function loadAllTopics(
   api: Asking,
   query: Query,
   signal: AbortSignal,
   meanwhile: (first: TopicList) => void,
 ): Promise<TopicList> {
-  const first = await someTopics(api, query, signal)
+  const first = await loadTopicPage(api, query, signal)
   if (first.next === null) return first
   meanwhile(first)
   await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
   const rows = [...first.rows]
   let next: string | null = first.next
   while (next !== null) {
-    const page = await someTopics(api, { ...query, limit: PAGE_ROWS, after: next }, signal)
+    const page = await loadTopicPage(api, { ...query, limit: PAGE_ROWS, after: next }, signal)
     rows.push(...page.rows)
     next = page.next
   }
   return { rows, next }
 }
 
-export async function someTopics(api: Asking, query: Query, signal: AbortSignal): Promise<TopicList> {
+export async function loadTopicPage(api: Asking, query: Query, signal: AbortSignal): Promise<TopicList> {
   const asked = { limit: FIRST_ROWS, ...query }
   const { topics, next } = await api.get('/topics', asked, signal)
   return { rows: topics, next }

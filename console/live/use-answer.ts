@@ -6,7 +6,7 @@ import { ApiError, type Api } from '../api/client.ts'
 import { useApp } from './app.ts'
 import { useCell } from './use-cell.ts'
 
-export interface Answer<T> {
+export interface ApiQueryResult<T> {
   readonly data: T | undefined
   readonly error: ApiError | undefined
   /** Refetches immediately, for example after a change. */
@@ -14,10 +14,10 @@ export interface Answer<T> {
 }
 
 /** Fetches a view's data. It may pass partial results to `meanwhile`, which are shown if there is no data yet. */
-export type Question<T> = (api: Api, signal: AbortSignal, meanwhile: (data: T) => void) => Promise<T>
+export type ApiQuery<T> = (api: Api, signal: AbortSignal, meanwhile: (data: T) => void) => Promise<T>
 
 /** `key` identifies the query: when it changes, the previous data is discarded. Without `everyMs` there is no polling. */
-export function useAnswer<T>(key: string, question: Question<T>, everyMs?: number): Answer<T> {
+export function useApiQuery<T>(key: string, question: ApiQuery<T>, everyMs?: number): ApiQueryResult<T> {
   const { api } = useApp()
   const locked = useCell(api.locked)
   const [turn, setTurn] = useState(0)

@@ -5,7 +5,7 @@ import { type Api, ApiError, invalidInput } from '../api/client.ts'
 import type { Acl } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { ACL_RESOURCES, aclKey, aclLabel, aclSentence, CLUSTER_RESOURCE_NAME } from '../words/acl.ts'
-import { many } from '../words/format.ts'
+import { pluralize } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
 interface DialogProps {
@@ -34,7 +34,7 @@ export function AclDialog(props: DialogProps & { readonly existing: Acl | undefi
     const pattern = form.resource === 'cluster' ? { name: CLUSTER_RESOURCE_NAME, prefix: false } : {}
     const acls = operations.map((operation) => ({ ...form, ...pattern, operation }))
     await replace(api, existing, acls).finally(onChanged)
-    done.say(existing === undefined ? `Created ${many(acls.length, 'ACL')}.` : 'Changed the ACL.')
+    done.say(existing === undefined ? `Created ${pluralize(acls.length, 'ACL')}.` : 'Changed the ACL.')
   }
   return (
     <FormDialog
@@ -146,7 +146,7 @@ async function replace(api: Api, old: Acl | undefined, acls: readonly Acl[]): Pr
     }
   } catch (error) {
     if (!(error instanceof ApiError) || stored.length === 0) throw error
-    const progress = `Created ${stored.length} of ${many(acls.length, 'ACL')}`
+    const progress = `Created ${stored.length} of ${pluralize(acls.length, 'ACL')}`
     const kept = old === undefined ? '' : ' and did not delete the old one'
     throw new ApiError(error.status, error.code, `${progress}${kept}: ${error.message}`)
   }

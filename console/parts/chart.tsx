@@ -4,7 +4,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import type { Curves } from '../live/history.ts'
 import { scaleOf } from '../live/scale.ts'
-import { clock } from '../words/format.ts'
+import { formatTimeOfDay } from '../words/format.ts'
 
 export interface Line {
   readonly name: string
@@ -68,7 +68,7 @@ export function Chart(props: ChartProps) {
             <b>{format(curves.lines[i]?.[shown])}</b>
           </span>
         ))}
-        {time !== undefined && <time>{clock(time * 1000)}</time>}
+        {time !== undefined && <time>{formatTimeOfDay(time * 1000)}</time>}
       </div>
     </figure>
   )
@@ -151,7 +151,7 @@ function timeRange(from: number | null, to: number | null): [number, number] {
 
 /** Tick labels include seconds only if the ticks are less than a minute apart. */
 function timeLabels(_: uPlot, ticks: number[], __: number, ___: number, step: number): string[] {
-  return ticks.map((tick) => clock(tick * 1000).slice(0, step < 60 ? 8 : 5))
+  return ticks.map((tick) => formatTimeOfDay(tick * 1000).slice(0, step < 60 ? 8 : 5))
 }
 
 /** A canvas cannot use CSS variables, so the colour is read from a temporary element with the class `name`. */

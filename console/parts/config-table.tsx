@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import type { ConfigChange, ConfigEntry } from '../api/types.ts'
-import { amountOf } from '../words/amount.ts'
+import { formatConfigValue } from '../words/amount.ts'
 import { Field, FormDialog } from './dialog.tsx'
 import { Name } from './name.tsx'
 import { Search } from './search.tsx'
@@ -51,7 +51,7 @@ export function ConfigTable(props: {
 
 function Config({ config, edit }: { readonly config: ConfigEntry; readonly edit: () => void }) {
   const { name, value, documentation, source, readOnly } = config
-  const amount = amountOf(config)
+  const amount = formatConfigValue(config)
   return (
     <li>
       <div>
@@ -88,7 +88,7 @@ function Edit(props: {
   const [value, setValue] = useState(config.value ?? '')
   const [reset, setReset] = useState(false)
   const act = (): Promise<void> => change(reset ? { unset: [name] } : { set: { [name]: value } })
-  const amount = amountOf({ ...config, value })
+  const amount = formatConfigValue({ ...config, value })
   return (
     <FormDialog title={name} action="Save" act={act} onClose={onClose}>
       <p>{documentation}</p>

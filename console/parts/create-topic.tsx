@@ -5,7 +5,7 @@ import { invalidInput } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { type Pair, Pairs } from './pairs.tsx'
+import { type Pair, KeyValueEditor } from './pairs.tsx'
 
 /** Offered while typing; any topic config is accepted. */
 const COMMON_CONFIGS = [
@@ -81,7 +81,13 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
           onInput={(event) => setReplicas(event.currentTarget.value)}
         />
       </Field>
-      <Pairs noun="config" title="Configs" pairs={configs} suggestions={COMMON_CONFIGS} onChange={setConfigs} />
+      <KeyValueEditor
+        noun="config"
+        title="Configs"
+        pairs={configs}
+        suggestions={COMMON_CONFIGS}
+        onChange={setConfigs}
+      />
     </FormDialog>
   )
 }

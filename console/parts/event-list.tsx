@@ -1,7 +1,7 @@
 // A list of cluster events, one per line.
 
 import type { ClusterEvent } from '../api/types.ts'
-import { clock, count, moment } from '../words/format.ts'
+import { formatTimeOfDay, count, formatDateTime } from '../words/format.ts'
 import { Name } from './name.tsx'
 
 export function EventList(props: {
@@ -13,8 +13,8 @@ export function EventList(props: {
     <ol class="events">
       {props.events.map((event) => (
         <li key={event.id} class={event.level}>
-          <time dateTime={new Date(event.atMs).toISOString()} title={moment(event.atMs)}>
-            {clock(event.atMs)}
+          <time dateTime={new Date(event.atMs).toISOString()} title={formatDateTime(event.atMs)}>
+            {formatTimeOfDay(event.atMs)}
           </time>
           <span class="who">node {event.nodeId}</span>
           <span class="message">

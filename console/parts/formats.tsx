@@ -4,7 +4,7 @@ import { formatsOfSize, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../sr
 import type { RecordRow } from '../api/types.ts'
 import type { Search } from '../live/records.ts'
 
-export type Part = 'key' | 'value'
+export type KeyOrValue = 'key' | 'value'
 
 export const FORMAT_NAMES: Readonly<Record<PrimitiveFormat, string>> = {
   string: 'text',
@@ -19,13 +19,13 @@ export const FORMAT_NAMES: Readonly<Record<PrimitiveFormat, string>> = {
   hex: 'hex',
 }
 
-export const PART_NAMES: Readonly<Record<Part, string>> = { key: 'Key', value: 'Value' }
+export const PART_NAMES: Readonly<Record<KeyOrValue, string>> = { key: 'Key', value: 'Value' }
 
 export const formatOf = (text: string | undefined): '' | PrimitiveFormat =>
   PRIMITIVE_FORMATS.find((format) => format === text) ?? ''
 
 interface Props {
-  readonly part: Part
+  readonly part: KeyOrValue
   readonly search: Search
   readonly find: (changed: Partial<Search>) => void
 }
@@ -49,7 +49,7 @@ export function FormatSelect({ part, search, find }: Props) {
 }
 
 /** Guesses formats from the common size of all keys or values. Applies only if some are binary and none was decoded. */
-export function likelyFormats(records: readonly RecordRow[], part: Part): PrimitiveFormat[] {
+export function likelyFormats(records: readonly RecordRow[], part: KeyOrValue): PrimitiveFormat[] {
   const given = records.filter((record) => record[part] !== null)
   const [size, otherSize] = new Set(given.map((record) => record[`${part}Bytes`]))
   const isRaw =

@@ -2,7 +2,7 @@
 
 import type { ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { ConfigTable } from './config-table.tsx'
 import { Panel } from './page.tsx'
 import { Loaded } from './state.tsx'
@@ -10,7 +10,7 @@ import { Loaded } from './state.tsx'
 export function GroupConfigs(props: { readonly id: string; readonly type: 'consumer' | 'share' }) {
   const { id, type } = props
   const { api, done } = useApp()
-  const configs = useAnswer(`configs of group ${id}`, (asked, signal) =>
+  const configs = useApiQuery(`configs of group ${id}`, (asked, signal) =>
     asked.get('/groups/{id}/configs', { id }, signal),
   )
   const change = async (changes: ConfigChange): Promise<void> => {

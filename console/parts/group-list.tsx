@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import type { GroupRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { count, many, UNKNOWN } from '../words/format.ts'
+import { count, pluralize, UNKNOWN } from '../words/format.ts'
 import { GroupState } from './group-state.tsx'
 import { Name } from './name.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
@@ -28,7 +28,7 @@ const columns: readonly Column<GroupRow>[] = [
     show: ({ lag, uncommitted }) => (
       <>
         {uncommitted !== undefined && uncommitted.records !== 0 && (
-          <span class="badge">without {many(uncommitted.partitions, 'uncommitted partition')}</span>
+          <span class="badge">without {pluralize(uncommitted.partitions, 'uncommitted partition')}</span>
         )}{' '}
         {count(lag)}
       </>

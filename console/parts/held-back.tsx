@@ -1,25 +1,25 @@
 // The partitions of a topic whose last stable offset an open transaction holds back.
 
 import { useState } from 'preact/hooks'
-import type { HeldPartition, TransactionRow } from '../api/types.ts'
+import type { HeldBackPartition, TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
-import { count, duration, many, UNKNOWN } from '../words/format.ts'
+import { useApiQuery } from '../live/use-answer.ts'
+import { count, duration, pluralize, UNKNOWN } from '../words/format.ts'
 import { AbortTransaction } from './abort-transaction.tsx'
 import { Panel } from './page.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
 import { Caveat, Loaded } from './state.tsx'
 import { AbortButton, TransactionLink, TransactionState } from './transaction-cells.tsx'
 
-const AGAIN_MS = 3000
+const REFRESH_MS = 3000
 /** Younger transactions are ordinary traffic, and would make the page flicker. */
 const OPEN_MS_MIN = 2000
 
 function useHeldBack(topic: string) {
-  const answer = useAnswer(
+  const answer = useApiQuery(
     `transactions of ${topic}`,
     (api, signal) => api.get('/topics/{name}/transactions', { name: topic }, signal),
-    AGAIN_MS,
+    REFRESH_MS,
   )
   const all = answer.data?.partitions ?? []
   return { answer, held: all.filter(({ openMs }) => openMs === null || openMs >= OPEN_MS_MIN) }
@@ -79,13 +79,13 @@ export function HeldBackNotice(props: { readonly topic: string; readonly partiti
     <Caveat>
       {held.length === 1
         ? `An open transaction holds back partition ${first.partition} from offset ${count(first.lastStableOffset)} on.`
-        : `Open transactions hold back ${many(held.length, 'partition')}.`}{' '}
+        : `Open transactions hold back ${pluralize(held.length, 'partition')}.`}{' '}
       Later messages are not shown yet. <a href={href(['topics', props.topic])}>See what holds them back</a>
     </Caveat>
   )
 }
 
-function columns(onAbort: (one: TransactionRow) => void): readonly Column<HeldPartition>[] {
+function columns(onAbort: (one: TransactionRow) => void): readonly Column<HeldBackPartition>[] {
   return [
     { title: 'Partition', value: ({ partition }) => partition },
     {

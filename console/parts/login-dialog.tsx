@@ -23,7 +23,7 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   useEffect(() => {
     dialog.current?.showModal()
     // Ask again, because the node may not have known its login methods when the page loaded.
-    void login.recognise()
+    void login.loadSession()
   }, [])
   const submit = async (): Promise<void> => {
     setBusy(true)

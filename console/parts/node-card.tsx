@@ -1,10 +1,10 @@
 // A card for one node: its status, its roles and its health.
 
-import type { ClusterStatus, NodeStatus, UpStats } from '../api/types.ts'
+import type { ClusterStatus, NodeStatus, LiveNodeStats } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { latest, rates } from '../live/history.ts'
+import { latestSample, rateCurves } from '../live/history.ts'
 import { useCell } from '../live/use-cell.ts'
-import { bytes, count, duration, many } from '../words/format.ts'
+import { bytes, count, duration, pluralize } from '../words/format.ts'
 import { machinesOf } from '../words/quorum.ts'
 import { Drain } from './drain.tsx'
 import { Icon } from './icons.tsx'
@@ -28,7 +28,7 @@ export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatu
         <header>
           <h2>Machine {node.machine}</h2>
           <span class="quiet">
-            {up} of {many(shards.length, 'shard')} up
+            {up} of {pluralize(shards.length, 'shard')} up
           </span>
           {machines.length > 1 && (up > 0 || node.draining) && <Drain node={node} />}
         </header>
@@ -43,16 +43,16 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
   const { node, cluster } = props
   const { live } = useApp()
   const history = useCell(live.history)
-  const stats = latest(history, node.nodeId)
+  const stats = latestSample(history, node.nodeId)
   const controls = cluster.controller.leader === node.nodeId
-  const cpu = rates(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
+  const cpu = rateCurves(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
   const state = node.up ? (node.draining ? 'draining' : 'up') : 'down'
   const isSupervised =
     node.machine !== undefined && cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
   return (
     <article class={`node ${state}`} aria-label={`Node ${node.nodeId}`}>
       <header>
-        <i class={`line-${lineOf(node.nodeId)}`} aria-hidden="true" />
+        <i class={`line-${nodeColour(node.nodeId)}`} aria-hidden="true" />
         <h2>Node {node.nodeId}</h2>
         <span class="address">{Object.values(node.kafka)[0]}</span>
         <span class="state">
@@ -65,8 +65,8 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
         {!controls && cluster.nodes.some(({ role }) => role === 'learner') && (
           <span class="badge">metadata {node.role}</span>
         )}
-        {node.leaving === true && <span class="badge behind">leaving, {many(node.replicas, 'replica')} left</span>}
-        {node.behind > 0 && <span class="badge behind">{many(node.behind, 'replica')} out of sync</span>}
+        {node.leaving === true && <span class="badge behind">leaving, {pluralize(node.replicas, 'replica')} left</span>}
+        {node.behind > 0 && <span class="badge behind">{pluralize(node.behind, 'replica')} out of sync</span>}
         {cluster.nodeId === node.nodeId && <span class="badge">serves this page</span>}
         {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && <Drain node={node} />}
       </div>
@@ -82,7 +82,7 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
 }
 
 /** The node's colour, from 1 to 7. It is the same throughout the console. */
-export function lineOf(nodeId: number): number {
+export function nodeColour(nodeId: number): number {
   return ((nodeId - 1) % 7) + 1
 }
 
@@ -90,14 +90,14 @@ function Share({ part, of }: { readonly part: number; readonly of: number }) {
   return (
     <div class="share">
       <span>
-        leader of <strong>{count(part)}</strong> of {many(of, 'partition')}
+        leader of <strong>{count(part)}</strong> of {pluralize(of, 'partition')}
       </span>
       <meter min={0} max={Math.max(1, of)} value={part} aria-label="Partition leaderships" />
     </div>
   )
 }
 
-function Figures(props: { readonly stats: UpStats; readonly cpu: number | null | undefined }) {
+function Figures(props: { readonly stats: LiveNodeStats; readonly cpu: number | null | undefined }) {
   const { stats, cpu } = props
   const figures = {
     CPU: cpu === null || cpu === undefined ? '–' : `${Math.round(cpu * 100)}%`,

@@ -5,7 +5,7 @@ export interface Pair {
   readonly value: string
 }
 
-export function Pairs(props: {
+export function KeyValueEditor(props: {
   /** The lower-case noun for one pair, such as `header`. */
   readonly noun: string
   readonly title: string

@@ -1,6 +1,6 @@
 // Selects one partition of a topic, or none in particular.
 
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 
 export function PartitionSelect(props: {
   readonly topic: string
@@ -10,7 +10,7 @@ export function PartitionSelect(props: {
   readonly onChange: (value: string) => void
 }) {
   const { topic: name, none, value, onChange } = props
-  const topic = useAnswer(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
+  const topic = useApiQuery(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
   return (
     <select aria-label="Partition" value={value} onChange={(event) => onChange(event.currentTarget.value)}>
       <option value="">{none}</option>

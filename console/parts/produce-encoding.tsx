@@ -5,9 +5,9 @@ import { useState } from 'preact/hooks'
 import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import { ApiError, type Api } from '../api/client.ts'
 import type { Search } from '../live/records.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Field } from './dialog.tsx'
-import { FORMAT_NAMES, formatOf, likelyFormats, PART_NAMES, type Part } from './formats.tsx'
+import { FORMAT_NAMES, formatOf, likelyFormats, PART_NAMES, type KeyOrValue } from './formats.tsx'
 import { Caveat } from './state.tsx'
 
 type Encoding = 'schema' | PrimitiveFormat
@@ -26,22 +26,22 @@ interface Expected {
 const LOOKUP_MS_MAX = 3000
 const SAMPLE = 10
 
-const PARTS: readonly Part[] = ['key', 'value']
+const PARTS: readonly KeyOrValue[] = ['key', 'value']
 
 interface Encodings {
   /** True once the lookup of the topic's encodings has finished or failed. */
   readonly isReady: boolean
-  readonly expected: Readonly<Record<Part, Expected>> | undefined
+  readonly expected: Readonly<Record<KeyOrValue, Expected>> | undefined
   readonly requestFields: object
-  readonly of: (part: Part) => Encoding
-  readonly choose: (part: Part, encoding: Encoding) => void
+  readonly of: (part: KeyOrValue) => Encoding
+  readonly choose: (part: KeyOrValue, encoding: Encoding) => void
 }
 
 export function useEncodings(search: Search): Encodings {
   const { topic } = search
-  const [chosen, setChosen] = useState<{ readonly [P in Part]?: Encoding }>({})
-  const { data: expected, error } = useAnswer(`expected ${topic}`, (api, signal) => expectedOf(api, topic, signal))
-  const of = (part: Part): Encoding => chosen[part] ?? defaultEncoding(search, part, expected?.[part])
+  const [chosen, setChosen] = useState<{ readonly [P in KeyOrValue]?: Encoding }>({})
+  const { data: expected, error } = useApiQuery(`expected ${topic}`, (api, signal) => expectedOf(api, topic, signal))
+  const of = (part: KeyOrValue): Encoding => chosen[part] ?? defaultEncoding(search, part, expected?.[part])
   return {
     isReady: (expected ?? error) !== undefined,
     expected,
@@ -57,7 +57,7 @@ export function useEncodings(search: Search): Encodings {
 /** `given` says whether the key and the value are non-null. */
 export function EncodingFields(props: {
   readonly encodings: Encodings
-  readonly given: Readonly<Record<Part, boolean>>
+  readonly given: Readonly<Record<KeyOrValue, boolean>>
 }) {
   const { expected, of, choose } = props.encodings
   return (
@@ -80,7 +80,7 @@ export function EncodingFields(props: {
   )
 }
 
-async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<Readonly<Record<Part, Expected>>> {
+async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<Readonly<Record<KeyOrValue, Expected>>> {
   const signal = AbortSignal.any([gone, AbortSignal.timeout(LOOKUP_MS_MAX)])
   const unknown = (error: unknown): undefined => {
     if (!(error instanceof ApiError) && !signal.aborted) throw error
@@ -90,7 +90,7 @@ async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<R
     api.get('/topics/{name}/records', { name: topic, latest: SAMPLE, decode: 'true' }, signal).catch(unknown),
   ])
   const records = page?.records ?? []
-  const of = (part: Part): Expected => {
+  const of = (part: KeyOrValue): Expected => {
     const newest = records.map((one) => one[`${part}Decoded`]).findLast((one) => one?.json !== undefined)
     return {
       subject: subjects?.find((name) => name === `${topic}-${part}`) ?? newest?.subject,
@@ -103,7 +103,7 @@ async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<R
 }
 
 /** The format in which the list shows the part, or else the topic's schema. */
-function defaultEncoding(search: Search, part: Part, expected: Expected | undefined): Encoding {
+function defaultEncoding(search: Search, part: KeyOrValue, expected: Expected | undefined): Encoding {
   return search[`${part}Format`] || (expected?.subject === undefined ? 'string' : 'schema')
 }
 
@@ -111,14 +111,14 @@ function defaultEncoding(search: Search, part: Part, expected: Expected | undefi
  * The encoding fields of the produce request. Plain text sends a format only if the user was warned, so that otherwise the node can
  * still warn.
  */
-function encodingFields(part: Part, encoding: Encoding, expected: Expected | undefined): object {
+function encodingFields(part: KeyOrValue, encoding: Encoding, expected: Expected | undefined): object {
   const { subject, message } = expected ?? {}
   if (encoding === 'schema') return { [`${part}Schema`]: subject, [`${part}Message`]: message }
   return encoding === 'string' && subject === undefined ? {} : { [`${part}Format`]: encoding }
 }
 
 function EncodingField(props: {
-  readonly part: Part
+  readonly part: KeyOrValue
   readonly expected: Expected | undefined
   readonly value: Encoding
   readonly onChange: (encoding: Encoding) => void
@@ -144,7 +144,7 @@ function EncodingField(props: {
 }
 
 function EncodingWarning(props: {
-  readonly part: Part
+  readonly part: KeyOrValue
   readonly expected: Expected | undefined
   readonly encoding: Encoding
 }) {

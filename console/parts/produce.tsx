@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import type { Search } from '../live/records.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { type Pair, Pairs } from './pairs.tsx'
+import { type Pair, KeyValueEditor } from './pairs.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { EncodingFields, useEncodings } from './produce-encoding.tsx'
 
@@ -66,7 +66,7 @@ export function Produce(props: {
       <Field label="Partition" help="Automatic partitioning sends messages with the same key to the same partition.">
         <PartitionSelect topic={topic} none="Automatic" value={chosen} onChange={setChosen} />
       </Field>
-      <Pairs noun="header" title="Headers" pairs={headers} onChange={setHeaders} />
+      <KeyValueEditor noun="header" title="Headers" pairs={headers} onChange={setHeaders} />
     </FormDialog>
   )
 }

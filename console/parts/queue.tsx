@@ -1,7 +1,7 @@
 // The record counts of a share group, in total and per partition.
 
-import type { GroupOffset, QueueFigures } from '../api/types.ts'
-import { count, many } from '../words/format.ts'
+import type { GroupOffset, ShareGroupCounts } from '../api/types.ts'
+import { count, pluralize } from '../words/format.ts'
 import type { Column } from './sorting.tsx'
 import { Caveat } from './state.tsx'
 
@@ -13,7 +13,7 @@ const FIGURES = [
   ['deadLettered', 'Dead-lettered', 'of the archived messages'],
 ] as const
 
-export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
+export function QueueTotals({ queue }: { readonly queue: ShareGroupCounts }) {
   const { archived, deadLettered, deadLetterError } = queue
   const dropped = archived === null || deadLettered === null ? 0 : archived - deadLettered
   return (
@@ -34,7 +34,7 @@ export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
       )}
       {dropped > 0 && (
         <Caveat>
-          {many(dropped, 'message was', 'messages were')} archived without a dead letter. Failed messages go to a
+          {pluralize(dropped, 'message was', 'messages were')} archived without a dead letter. Failed messages go to a
           dead-letter topic only while <code>errors.deadletterqueue.topic.name</code> is set.
         </Caveat>
       )}

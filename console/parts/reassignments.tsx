@@ -1,12 +1,12 @@
 // Shows the ongoing partition reassignments: source and target replicas, progress and estimated time remaining.
 
 import { href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { bytes, count, duration, UNKNOWN } from '../words/format.ts'
 import { type Move, progressSentence } from '../words/moves.ts'
 import { Name } from './name.tsx'
 import { Panel } from './page.tsx'
-import { Problem } from './state.tsx'
+import { ErrorPanel } from './state.tsx'
 
 const SHOWN = 20
 const EVERY_MS = 2000
@@ -14,12 +14,12 @@ const EVERY_MS = 2000
 const METADATA_TOPIC = '__cluster_metadata'
 
 export function Reassignments() {
-  const { data, error } = useAnswer(
+  const { data, error } = useApiQuery(
     'reassignments',
     (api, signal) => api.get('/cluster/reassignments', { limit: SHOWN }, signal),
     EVERY_MS,
   )
-  if (error !== undefined) return <Problem error={error} />
+  if (error !== undefined) return <ErrorPanel error={error} />
   if (data === undefined || data.progress.partitions === 0) return null
   const { progress, moves } = data
   const more = progress.partitions - moves.length

@@ -1,13 +1,13 @@
 // An expanded record with its full key, headers and value.
 
 import { useMemo, useState } from 'preact/hooks'
-import type { Data, RecordRow } from '../api/types.ts'
-import { bestForm, type Form, readable, shown, whole } from '../words/data.ts'
+import type { RecordData, RecordRow } from '../api/types.ts'
+import { bestDisplayFormat, type DisplayFormat, decodedOrRaw, formatData, formatUntruncated } from '../words/data.ts'
 import { bytes } from '../words/format.ts'
 import { SchemaNote } from './decoded.tsx'
 import { Name } from './name.tsx'
 
-const forms: readonly (readonly [Form, string])[] = [
+const forms: readonly (readonly [DisplayFormat, string])[] = [
   ['json', 'JSON'],
   ['text', 'Text'],
   ['hex', 'Hex'],
@@ -15,10 +15,10 @@ const forms: readonly (readonly [Form, string])[] = [
 
 export function RecordDetail({ record }: { readonly record: RecordRow }) {
   const { keyDecoded, valueDecoded, headers, compression, keyBytes, valueBytes } = record
-  const [form, setForm] = useState(() => bestForm(readable(record.value, valueDecoded)))
-  const key = form === 'hex' ? record.key : readable(record.key, keyDecoded)
-  const value = form === 'hex' ? record.value : readable(record.value, valueDecoded)
-  const text = useMemo(() => shown(value, form), [record, form])
+  const [form, setForm] = useState(() => bestDisplayFormat(decodedOrRaw(record.value, valueDecoded)))
+  const key = form === 'hex' ? record.key : decodedOrRaw(record.key, keyDecoded)
+  const value = form === 'hex' ? record.value : decodedOrRaw(record.value, valueDecoded)
+  const text = useMemo(() => formatData(value, form), [record, form])
   return (
     <>
       <dl class="headers">
@@ -27,7 +27,7 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
           <dd>
             <Bytes data={key} asHex={form === 'hex'} />
           </dd>
-          {key !== null && <Copy key={form} label="Copy key" text={whole(key, form === 'hex')} />}
+          {key !== null && <Copy key={form} label="Copy key" text={formatUntruncated(key, form === 'hex')} />}
         </div>
         <SchemaNote label="Key" decoded={keyDecoded} />
         <SchemaNote label="Value" decoded={valueDecoded} />
@@ -70,9 +70,9 @@ function HeaderKey({ header }: { readonly header: RecordRow['headers'][number] }
   return <b>{keyBase64 === undefined ? <Name text={key} /> : <Bytes data={{ base64: keyBase64 }} asHex />}</b>
 }
 
-function Bytes({ data, asHex }: { readonly data: Data; readonly asHex: boolean }) {
+function Bytes({ data, asHex }: { readonly data: RecordData; readonly asHex: boolean }) {
   if (data === null) return <i class="quiet">null</i>
-  const text = whole(data, asHex)
+  const text = formatUntruncated(data, asHex)
   if (text === '') return <i class="quiet">empty</i>
   return (
     <>

@@ -1,9 +1,9 @@
 // A table of records. Each row expands to show the full record.
 
 import { useState } from 'preact/hooks'
-import type { Data, RecordRow } from '../api/types.ts'
-import { preview, readable } from '../words/data.ts'
-import { count, moment } from '../words/format.ts'
+import type { RecordData, RecordRow } from '../api/types.ts'
+import { preview, decodedOrRaw } from '../words/data.ts'
+import { count, formatDateTime } from '../words/format.ts'
 import { Icon } from './icons.tsx'
 import { RecordDetail } from './record-detail.tsx'
 
@@ -74,10 +74,10 @@ function Line(props: { readonly record: RecordRow; readonly open: boolean; reado
       <td class="number">{record.partition}</td>
       <td class="number">{count(record.offset)}</td>
       <td class="data">
-        <Short data={readable(record.key, record.keyDecoded)} none="null" />
+        <Short data={decodedOrRaw(record.key, record.keyDecoded)} none="null" />
       </td>
       <td class="data wide">
-        <Short data={readable(record.value, record.valueDecoded)} none="null (tombstone)" />
+        <Short data={decodedOrRaw(record.value, record.valueDecoded)} none="null (tombstone)" />
       </td>
     </tr>
   )
@@ -88,7 +88,7 @@ function Time({ record }: { readonly record: RecordRow }) {
   if (atMs === NO_TIMESTAMP) return <i class="quiet">none</i>
   // A producer may set any 64-bit timestamp, even one outside the range of `Date`.
   if (Number.isNaN(new Date(atMs).getTime())) return <>{exactTimestamp ?? atMs} ms</>
-  const [date, time] = moment(atMs).split(' ')
+  const [date, time] = formatDateTime(atMs).split(' ')
   return (
     <>
       <span class="day">{date} </span>
@@ -97,7 +97,7 @@ function Time({ record }: { readonly record: RecordRow }) {
   )
 }
 
-function Short({ data, none }: { readonly data: Data; readonly none: string }) {
+function Short({ data, none }: { readonly data: RecordData; readonly none: string }) {
   if (data === null) return <i class="quiet">{none}</i>
   const text = preview(data)
   if (text === '') return <i class="quiet">empty</i>

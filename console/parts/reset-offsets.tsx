@@ -3,8 +3,8 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { GroupDetail, OffsetReset } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { useAnswer } from '../live/use-answer.ts'
-import { many } from '../words/format.ts'
+import { useApiQuery } from '../live/use-answer.ts'
+import { pluralize } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
 import { readTime } from '../words/when.ts'
 import { Field, FormDialog } from './dialog.tsx'
@@ -33,7 +33,7 @@ export function ResetOffsets(props: {
   const [topic, setTopic] = useState(topics[0] ?? '')
   const [goal, setGoal] = useState<Goal>({ target: 'earliest', time: '', offset: '' })
   const [choice, setChoice] = useState(ALL_PARTITIONS)
-  const detail = useAnswer(`topic ${topic}`, async (asked, signal) =>
+  const detail = useApiQuery(`topic ${topic}`, async (asked, signal) =>
     topic === '' ? undefined : asked.get('/topics/{name}', { name: topic }, signal),
   )
   const partitions = detail.data?.partitionsDetail ?? []
@@ -42,14 +42,14 @@ export function ResetOffsets(props: {
     () => resetOf({ ...goal, topic, choice, partitionCount: partitions.length }),
     [goal, topic, choice, partitions.length],
   )
-  const preview = useAnswer(
+  const preview = useApiQuery(
     JSON.stringify(reset ?? null),
     async (asked) => reset && asked.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset, dryRun: true }),
   )
   const act = async (): Promise<void> => {
     if (reset === undefined) return
     const { offsets } = await api.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset })
-    done.say(`Reset the offsets of ${many(offsets.length, 'partition')} of ${topic}.`)
+    done.say(`Reset the offsets of ${pluralize(offsets.length, 'partition')} of ${topic}.`)
     onDone()
   }
   const problem = detail.error ?? preview.error

@@ -2,7 +2,7 @@
 
 import type { Column } from './sorting.tsx'
 
-/** `nameOf` tells screen readers which row a button belongs to. */
+/** `userDisplayName` tells screen readers which row a button belongs to. */
 export function actionsColumn<T>(
   nameOf: (row: T) => string,
   actions: Readonly<Record<string, (row: T) => void>>,

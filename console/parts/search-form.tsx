@@ -54,7 +54,11 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
           <option value="">Committed only</option>
           <option value="read_uncommitted">Also open and aborted</option>
         </select>
-        <TypedSearch label="Find text in messages" value={search.contains} done={(contains) => find({ contains })} />
+        <DebouncedSearch
+          label="Find text in messages"
+          value={search.contains}
+          done={(contains) => find({ contains })}
+        />
       </div>
       <div class="tools filters" role="group" aria-label="Filters">
         {FILTER_FIELDS.map(([name, label, hint]) => (
@@ -85,7 +89,7 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
 }
 
 /** Debounces an input: calls `done` once typing pauses. An outside change of `value`, such as a link, replaces the text. */
-function useTyped(value: string, done: (value: string) => void): [string, (value: string) => void] {
+function useDebouncedInput(value: string, done: (value: string) => void): [string, (value: string) => void] {
   const [typed, setTyped] = useState(value)
   useLayoutEffect(() => setTyped(value), [value])
   // A layout effect cancels the timer in the render that supersedes it. A plain effect would do so one frame later.
@@ -98,18 +102,18 @@ function useTyped(value: string, done: (value: string) => void): [string, (value
 }
 
 /** A debounced search field for server-side searches. */
-export function TypedSearch(props: {
+export function DebouncedSearch(props: {
   readonly label: string
   readonly value: string
   readonly done: (value: string) => void
 }) {
-  const [typed, setTyped] = useTyped(props.value, props.done)
+  const [typed, setTyped] = useDebouncedInput(props.value, props.done)
   return <SearchField label={props.label} value={typed} onChange={setTyped} />
 }
 
 /** A time field that triggers the search once its text is a valid time. */
 function Time(props: { readonly value: string; readonly done: (value: string) => void }) {
-  const [typed, setTyped] = useTyped(props.value, (text) => {
+  const [typed, setTyped] = useDebouncedInput(props.value, (text) => {
     if (readTime(text).ok) props.done(text)
   })
   return <TimeInput value={typed} onInput={setTyped} />
@@ -122,7 +126,7 @@ function Typed(props: {
   readonly value: string
   readonly done: (value: string) => void
 }) {
-  const [typed, setTyped] = useTyped(props.value, props.done)
+  const [typed, setTyped] = useDebouncedInput(props.value, props.done)
   const common = {
     class: 'typed',
     'aria-label': props.label,

@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import type { ApiError } from '../api/client.ts'
-import type { Answer } from '../live/use-answer.ts'
+import type { ApiQueryResult } from '../live/use-answer.ts'
 
 export function Empty(props: { readonly title: string; readonly children?: ComponentChildren }) {
   return (
@@ -13,7 +13,7 @@ export function Empty(props: { readonly title: string; readonly children?: Compo
   )
 }
 
-export function Problem(props: { readonly error: ApiError; readonly again?: (() => void) | undefined }) {
+export function ErrorPanel(props: { readonly error: ApiError; readonly again?: (() => void) | undefined }) {
   return (
     <div class="empty problem" role="alert">
       <strong>{props.error.status === 403 ? 'Not authorized' : 'The request failed'}</strong>
@@ -37,7 +37,10 @@ export function Caveat({ children }: { readonly children: ComponentChildren }) {
 }
 
 /** Renders the response once it has arrived, with a warning while refreshes fail. Without a response it shows the error. */
-export function Loaded<T>(props: { readonly answer: Answer<T>; readonly children: (data: T) => ComponentChildren }) {
+export function Loaded<T>(props: {
+  readonly answer: ApiQueryResult<T>
+  readonly children: (data: T) => ComponentChildren
+}) {
   const { data, error, again } = props.answer
   if (data !== undefined) {
     return (
@@ -47,7 +50,7 @@ export function Loaded<T>(props: { readonly answer: Answer<T>; readonly children
       </>
     )
   }
-  if (error !== undefined && error.status !== 401) return <Problem error={error} again={again} />
+  if (error !== undefined && error.status !== 401) return <ErrorPanel error={error} again={again} />
   return (
     <p class="loading" role="status">
       Loading…

@@ -43,7 +43,7 @@ const columns: readonly Column<PartitionDetail>[] = [
   },
 ]
 
-export function Tier({ of: { tier, partitionsDetail } }: { readonly of: TopicDetail }) {
+export function TieredStoragePanel({ of: { tier, partitionsDetail } }: { readonly of: TopicDetail }) {
   if (tier === null) return null
   return (
     <Panel

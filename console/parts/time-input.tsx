@@ -1,6 +1,6 @@
 // An input for absolute or relative times that shows how the text is interpreted.
 
-import { understood } from '../words/when.ts'
+import { describeParsedTime } from '../words/when.ts'
 
 const suggestions = ['-15m', '-1h', '-24h', 'today', 'yesterday']
 
@@ -22,7 +22,7 @@ export function TimeInput(props: { readonly value: string; readonly onInput: (va
           <option key={text} value={text} />
         ))}
       </datalist>
-      <small role="status">{value === '' ? '' : understood(value)}</small>
+      <small role="status">{value === '' ? '' : describeParsedTime(value)}</small>
     </span>
   )
 }

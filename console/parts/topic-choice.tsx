@@ -1,16 +1,16 @@
 // A topic picker with search.
 
 import { useState } from 'preact/hooks'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { bytes, count } from '../words/format.ts'
 import { Search } from './search.tsx'
 import { Empty, Loaded } from './state.tsx'
 
 const SHOWN = 50
 
-export function TopicChoice({ choose }: { readonly choose: (name: string) => void }) {
+export function TopicPicker({ choose }: { readonly choose: (name: string) => void }) {
   const [search, setSearch] = useState('')
-  const topics = useAnswer(`choice ${search}`, (api, signal) => api.get('/topics', { search, limit: SHOWN }, signal))
+  const topics = useApiQuery(`choice ${search}`, (api, signal) => api.get('/topics', { search, limit: SHOWN }, signal))
   return (
     <>
       <p class="lead">Select a topic.</p>

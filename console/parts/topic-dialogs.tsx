@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { many } from '../words/format.ts'
+import { pluralize } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
 export function DeleteTopic({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
@@ -70,7 +70,7 @@ export function AddPartitions(props: {
   const act = async (): Promise<void> => {
     const { name } = props
     await api.send('POST', '/topics/{name}/partitions', { name, total: Number(total) })
-    done.say(`The topic now has ${many(Number(total), 'partition')}.`)
+    done.say(`The topic now has ${pluralize(Number(total), 'partition')}.`)
     props.onDone()
   }
   return (

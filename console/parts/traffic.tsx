@@ -2,11 +2,11 @@
 
 import { useMemo } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
-import { type Curves, largest, rates } from '../live/history.ts'
+import { type Curves, maxCurves, rateCurves } from '../live/history.ts'
 import { useCell } from '../live/use-cell.ts'
 import { bytesPerSecond, milliseconds } from '../words/format.ts'
 import { Chart, type Line } from './chart.tsx'
-import { lineOf } from './node-card.tsx'
+import { nodeColour } from './node-card.tsx'
 
 const quantiles: readonly Line[] = [
   { name: 'p50', colour: 7 },
@@ -17,11 +17,11 @@ export function Traffic({ nodes }: { readonly nodes: readonly number[] }) {
   const { live } = useApp()
   const history = useCell(live.history)
   const names = nodes.join()
-  const lines = nodes.map((nodeId) => ({ name: `node ${nodeId}`, colour: lineOf(nodeId) }))
-  const written = useMemo(() => rates(history, nodes, (s) => s.producedBytes), [history, names])
-  const read = useMemo(() => rates(history, nodes, (s) => s.fetchedBytes), [history, names])
-  const produce = useMemo(() => largest(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]), [history])
-  const sync = useMemo(() => largest(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
+  const lines = nodes.map((nodeId) => ({ name: `node ${nodeId}`, colour: nodeColour(nodeId) }))
+  const written = useMemo(() => rateCurves(history, nodes, (s) => s.producedBytes), [history, names])
+  const read = useMemo(() => rateCurves(history, nodes, (s) => s.fetchedBytes), [history, names])
+  const produce = useMemo(() => maxCurves(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]), [history])
+  const sync = useMemo(() => maxCurves(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
   return (
     <section class="charts" aria-label="Traffic">
       <Chart title="Produce throughput" lines={lines} curves={written} format={bytesPerSecond} now={sum(written)} />

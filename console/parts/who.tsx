@@ -1,12 +1,12 @@
 // Shows the current user at the bottom of the sidebar. Renders nothing if the node offers no login.
 
 import { useState } from 'preact/hooks'
-import { nameOf } from '../api/login.ts'
+import { userDisplayName } from '../api/login.ts'
 import { useApp } from '../live/app.ts'
 import { useCell } from '../live/use-cell.ts'
 import { LoginDialog } from './login-dialog.tsx'
 
-export function Who() {
+export function CurrentUser() {
   const { api, login } = useApp()
   const who = useCell(login.who)
   const locked = useCell(api.locked)
@@ -15,7 +15,7 @@ export function Who() {
   if (who === undefined || (who.by === 'nothing' && who.ways.length === 0)) return null
   return (
     <p class="who">
-      <span title={who.principal ?? ''}>{nameOf(who)}</span>
+      <span title={who.principal ?? ''}>{userDisplayName(who)}</span>
       {who.by === 'session' && (
         <button type="button" class="quiet" onClick={() => void login.logOut()}>
           Log out

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { Acl } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { AclDialog, DeleteAcl } from '../parts/acl-dialogs.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
@@ -15,7 +15,7 @@ import { ACL_RESOURCES, aclKey, aclLabel, aclSentence } from '../words/acl.ts'
 import { sorted } from '../words/order.ts'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 15_000
+const REFRESH_MS = 15_000
 const EVERY_USER = 'User:*'
 
 type Open = { readonly dialog: 'create' } | { readonly dialog: 'edit' | 'delete'; readonly acl: Acl }
@@ -40,7 +40,7 @@ const columns: readonly Column<Acl>[] = [
 const byResource = ({ resource, name, operation }: Acl): string => `${resource} ${name} ${operation}`
 
 export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
-  const acls = useAnswer('acls', (api, signal) => api.get('/acls', {}, signal), AGAIN_MS)
+  const acls = useApiQuery('acls', (api, signal) => api.get('/acls', {}, signal), REFRESH_MS)
   const [open, setOpen] = useState<Open>()
   if (acls.error?.code === 'SECURITY_DISABLED') return <Disabled />
   const dialogProps = { onChanged: acls.again, onClose: () => setOpen(undefined) }

@@ -1,15 +1,15 @@
 // Lists the reports of `chronik chaos` runs: the injected faults, and whether any data was lost.
 
 import { API_PATH } from '../../src/admin/api-path.ts'
-import { ApiError, filled } from '../api/client.ts'
+import { ApiError, expandPath } from '../api/client.ts'
 import type { ChaosReport } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { download } from '../live/download.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Page } from '../parts/page.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Empty, Loaded } from '../parts/state.tsx'
-import { count, duration, moment } from '../words/format.ts'
+import { count, duration, formatDateTime } from '../words/format.ts'
 
 const moods = { passed: 'good', failed: 'bad', inconclusive: 'warn' } as const
 
@@ -38,7 +38,7 @@ const columns: readonly Column<ChaosReport>[] = [
 ]
 
 export function Chaos() {
-  const reports = useAnswer('chaos', (api, signal) => api.get('/chaos', {}, signal))
+  const reports = useApiQuery('chaos', (api, signal) => api.get('/chaos', {}, signal))
   return (
     <Page title="Chaos reports">
       <p class="lead">
@@ -76,8 +76,8 @@ function Nothing({ directory }: { readonly directory: string | null }) {
 /** A link can't send a token, so with token authentication the report is fetched and downloaded as a file. */
 function ReportLink({ report }: { readonly report: ChaosReport }) {
   const { api, done } = useApp()
-  const { target } = filled('/chaos/{id}/html', { id: report.id })
-  const name = moment(report.startedMs).slice(0, 16)
+  const { target } = expandPath('/chaos/{id}/html', { id: report.id })
+  const name = formatDateTime(report.startedMs).slice(0, 16)
   if (!api.hasToken) {
     return (
       <a href={`${API_PATH}${target}`} target="_blank" rel="noopener">
@@ -87,7 +87,7 @@ function ReportLink({ report }: { readonly report: ChaosReport }) {
   }
   const save = async (): Promise<void> => {
     try {
-      const answer = await api.ask('GET', target)
+      const answer = await api.request('GET', target)
       download(`${report.id}.html`, await answer.blob())
     } catch (error) {
       if (!(error instanceof ApiError)) throw error

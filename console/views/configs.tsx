@@ -3,7 +3,7 @@
 import type { ClusterStatus, ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { useCell } from '../live/use-cell.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { Page } from '../parts/page.tsx'
@@ -14,7 +14,7 @@ export function Configs({ query }: ViewProps) {
   const { api, live, done } = useApp()
   const cluster = useCell(live.cluster)
   const node = query['node'] ?? ''
-  const configs = useAnswer(`configs ${node}`, (asked, signal) => asked.get('/configs', { node }, signal))
+  const configs = useApiQuery(`configs ${node}`, (asked, signal) => asked.get('/configs', { node }, signal))
   const change = async (changes: ConfigChange): Promise<void> => {
     await api.send('PATCH', '/configs', changes)
     done.say('Changed the cluster-wide config.')

@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { GroupDetail, GroupOffset } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { useCell } from '../live/use-cell.ts'
 import { Chart } from '../parts/chart.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
@@ -17,14 +17,14 @@ import { queueColumns, QueueTotals } from '../parts/queue.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Caveat, Empty, Loaded } from '../parts/state.tsx'
-import { count, many } from '../words/format.ts'
+import { count, pluralize } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
 
-const AGAIN_MS = 2000
+const REFRESH_MS = 2000
 
 export function Group({ id }: { readonly id: string }) {
   const { lags } = useApp()
-  const group = useAnswer(`group ${id}`, (api, signal) => api.get('/groups/{id}', { id }, signal), AGAIN_MS)
+  const group = useApiQuery(`group ${id}`, (api, signal) => api.get('/groups/{id}', { id }, signal), REFRESH_MS)
   const [dialog, setDialog] = useState<'reset' | 'delete' | undefined>(undefined)
   const { data } = group
   useEffect(() => {
@@ -70,7 +70,7 @@ function About({ group }: { readonly group: GroupDetail }) {
       <p class="lead">
         <GroupState state={state} />
         {members > 0
-          ? `: ${many(members, 'member')}. Offsets can be reset only while the group has no members.`
+          ? `: ${pluralize(members, 'member')}. Offsets can be reset only while the group has no members.`
           : `: no members. A consumer that joins resumes from the ${offsetsName}.`}{' '}
         <span class="badge">{TYPE_NAMES[type]}</span>{' '}
         {queue === null && protocol !== '' && (
@@ -106,8 +106,8 @@ function UncommittedNote({ group: { uncommitted, type } }: { readonly group: Gro
   const { partitions, records } = uncommitted
   return (
     <Caveat>
-      The lag leaves out {many(partitions, 'partition')} without a {type === 'share' ? 'start' : 'committed'} offset,
-      with {records === null ? 'an unknown number of messages' : `up to ${many(records, 'message')}`}.{' '}
+      The lag leaves out {pluralize(partitions, 'partition')} without a {type === 'share' ? 'start' : 'committed'}{' '}
+      offset, with {records === null ? 'an unknown number of messages' : `up to ${pluralize(records, 'message')}`}.{' '}
       {type === 'share' ? "The group's share.auto.offset.reset" : "The consumer's auto.offset.reset"} decides whether
       they are read.
     </Caveat>

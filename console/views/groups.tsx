@@ -5,7 +5,7 @@ import type { Api } from '../api/client.ts'
 import type { GroupPage, GroupRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { GroupTable } from '../parts/group-list.tsx'
 import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
@@ -13,7 +13,7 @@ import { Empty, Loaded } from '../parts/state.tsx'
 import { Group } from './group.tsx'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 5000
+const REFRESH_MS = 5000
 const PAGE_ROWS = 1000
 
 export function Groups({ path, query }: ViewProps) {
@@ -23,7 +23,7 @@ export function Groups({ path, query }: ViewProps) {
 
 function List({ search }: { readonly search: string }) {
   const { lags } = useApp()
-  const groups = useAnswer('groups', all, AGAIN_MS)
+  const groups = useApiQuery('groups', all, REFRESH_MS)
   useEffect(() => {
     if (groups.data !== undefined) lags.add(groups.data.groups, Date.now())
   }, [groups.data])

@@ -2,18 +2,18 @@
 
 import type { LinkPage } from '../api/types.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
-import { TypedSearch } from '../parts/search-form.tsx'
+import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Caveat, Empty, Loaded } from '../parts/state.tsx'
-import { count, duration, many, UNKNOWN } from '../words/format.ts'
+import { count, duration, pluralize, UNKNOWN } from '../words/format.ts'
 import type { ViewProps } from './views.ts'
 
 type Row = LinkPage['topics'][number]
 
-const AGAIN_MS = 2000
+const REFRESH_MS = 2000
 const ROWS_MAX = 1000
 const PROBLEMS_MAX = 10
 const NAMES_MAX = 20
@@ -67,15 +67,15 @@ const COLUMNS: readonly Column<Row>[] = [
 
 export function Links({ query }: ViewProps) {
   const search = query['search'] ?? ''
-  const page = useAnswer(
+  const page = useApiQuery(
     `links ${search}`,
     (api, signal) => api.get('/links', { search, limit: ROWS_MAX }, signal),
-    AGAIN_MS,
+    REFRESH_MS,
   )
   return (
     <Page title="Cluster links">
       <div class="tools">
-        <TypedSearch
+        <DebouncedSearch
           label="Find a linked topic"
           value={search}
           done={(text) => changeQuery(['links'], { search: text })}
@@ -137,7 +137,7 @@ function Found({ page: { topics, next, total } }: { readonly page: LinkPage }) {
     <>
       {inactive > 0 && (
         <Caveat>
-          No link process is running for {many(inactive, 'topic')}. Run <code>chronik link start</code>.
+          No link process is running for {pluralize(inactive, 'topic')}. Run <code>chronik link start</code>.
         </Caveat>
       )}
       {problems.slice(0, PROBLEMS_MAX).map((text) => (

@@ -12,9 +12,9 @@ import { Page } from '../parts/page.tsx'
 import { Produce } from '../parts/produce.tsx'
 import { RecordTable } from '../parts/record-table.tsx'
 import { SearchForm } from '../parts/search-form.tsx'
-import { Caveat, Empty, Problem } from '../parts/state.tsx'
-import { TopicChoice } from '../parts/topic-choice.tsx'
-import { count, many } from '../words/format.ts'
+import { Caveat, Empty, ErrorPanel } from '../parts/state.tsx'
+import { TopicPicker } from '../parts/topic-choice.tsx'
+import { count, pluralize } from '../words/format.ts'
 import { untestedNotes } from '../words/untested.ts'
 import type { ViewProps } from './views.ts'
 
@@ -27,7 +27,7 @@ export function Messages({ path, query }: ViewProps) {
   if (topic === undefined) {
     return (
       <Page title="Messages">
-        <TopicChoice choose={(name) => void (location.hash = href(['messages', name]))} />
+        <TopicPicker choose={(name) => void (location.hash = href(['messages', name]))} />
       </Page>
     )
   }
@@ -86,7 +86,7 @@ function Found(props: { readonly search: Search; readonly find: (changed: Partia
     return () => reader.stop()
   }, [])
   if (error !== undefined && records.length === 0) {
-    return <Problem error={error} again={() => void reader.more()} />
+    return <ErrorPanel error={error} again={() => void reader.more()} />
   }
   return (
     <>
@@ -98,7 +98,7 @@ function Found(props: { readonly search: Search; readonly find: (changed: Partia
         )}
         {newest && !busy && !paused && error === undefined && <span class="live-mark">live</span>}
         <span role="status">
-          {many(records.length, 'message')}
+          {pluralize(records.length, 'message')}
           {filtered && ` found in ${count(scanned)} scanned`}
           {hasMore && (filtered ? `; ${rest} ones are not searched yet` : `; the topic has ${rest} ones`)}
           {waiting > 0 && `; ${count(waiting)} new, shown when the pointer leaves the list`}

@@ -8,10 +8,10 @@ import { EventList } from '../parts/event-list.tsx'
 import { NodeCards } from '../parts/node-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
-import { Empty, Problem } from '../parts/state.tsx'
+import { Empty, ErrorPanel } from '../parts/state.tsx'
 import { Traffic } from '../parts/traffic.tsx'
-import { many } from '../words/format.ts'
-import { troublesOf, verdictOf } from '../words/quorum.ts'
+import { pluralize } from '../words/format.ts'
+import { clusterProblems, summarizeHealth } from '../words/quorum.ts'
 
 const EVENTS_SHOWN = 6
 
@@ -24,7 +24,7 @@ export function Overview() {
     return (
       <Page title="Overview">
         {problem !== undefined && problem.status !== 401 ? (
-          <Problem error={problem} />
+          <ErrorPanel error={problem} />
         ) : (
           <p class="loading">Loading…</p>
         )}
@@ -46,8 +46,8 @@ const isChanging = ({ partitions, nodes }: ClusterStatus): boolean =>
   partitions.reassigning !== undefined || nodes.some(({ leaving }) => leaving === true)
 
 function State({ cluster }: { readonly cluster: ClusterStatus }) {
-  const { mood, headline, detail } = verdictOf(cluster)
-  const troubles = troublesOf(cluster)
+  const { mood, headline, detail } = summarizeHealth(cluster)
+  const troubles = clusterProblems(cluster)
   const { topics, total } = cluster.partitions
   return (
     <section class={`verdict ${mood}`} aria-label="State of the cluster">
@@ -61,7 +61,8 @@ function State({ cluster }: { readonly cluster: ClusterStatus }) {
         </ul>
       )}
       <p class="amounts">
-        <a href={href(['topics'], { internal: 'true' })}>{many(topics, 'topic')}</a> with {many(total, 'partition')}
+        <a href={href(['topics'], { internal: 'true' })}>{pluralize(topics, 'topic')}</a> with{' '}
+        {pluralize(total, 'partition')}
       </p>
     </section>
   )

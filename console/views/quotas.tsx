@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { QuotaRow } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DeleteQuotas, QuotaDialog } from '../parts/quota-dialogs.tsx'
@@ -14,7 +14,7 @@ import { Empty, Loaded } from '../parts/state.tsx'
 import { entityText, QUOTA_TYPES, quotaText } from '../words/quota.ts'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 15_000
+const REFRESH_MS = 15_000
 
 type Open = { readonly dialog: 'create' } | { readonly dialog: 'edit' | 'delete'; readonly row: QuotaRow }
 
@@ -35,7 +35,7 @@ function columnsOf(rows: readonly QuotaRow[]): readonly Column<QuotaRow>[] {
 }
 
 export function Quotas({ query: { search = '' } }: ViewProps) {
-  const quotas = useAnswer('quotas', (api, signal) => api.get('/quotas', {}, signal), AGAIN_MS)
+  const quotas = useApiQuery('quotas', (api, signal) => api.get('/quotas', {}, signal), REFRESH_MS)
   const [open, setOpen] = useState<Open>()
   const dialogProps = { onDone: quotas.again, onClose: () => setOpen(undefined) }
   const actions = actionsColumn(nameOf, {

@@ -2,17 +2,17 @@
 
 import type { SchemaVersion } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
-import { TypedSearch } from '../parts/search-form.tsx'
+import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Caveat, Empty, Loaded } from '../parts/state.tsx'
-import { count, moment, UNKNOWN } from '../words/format.ts'
+import { count, formatDateTime, UNKNOWN } from '../words/format.ts'
 import { SCHEMA_TYPE_NAMES, Subject } from './subject.tsx'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 30_000
+const REFRESH_MS = 30_000
 const ROWS_MAX = 200
 
 const COLUMNS: readonly Column<SchemaVersion>[] = [
@@ -31,7 +31,7 @@ const COLUMNS: readonly Column<SchemaVersion>[] = [
   {
     title: 'Registered',
     value: (one) => one.ts ?? null,
-    show: (one) => (one.ts === undefined ? UNKNOWN : moment(one.ts).slice(0, -4)),
+    show: (one) => (one.ts === undefined ? UNKNOWN : formatDateTime(one.ts).slice(0, -4)),
     minor: true,
   },
 ]
@@ -44,16 +44,16 @@ export function Schemas({ path, query }: ViewProps) {
 
 function List({ prefix }: { readonly prefix: string }) {
   const subjectPrefix = prefix.startsWith(':') ? prefix : `:*:${prefix}`
-  const latest = useAnswer(
+  const latest = useApiQuery(
     `schemas ${prefix}`,
     (api, signal) =>
       api.registry<SchemaVersion[]>('/schemas', { subjectPrefix, latestOnly: true, limit: ROWS_MAX + 1 }, signal),
-    AGAIN_MS,
+    REFRESH_MS,
   )
   return (
     <Page title="Schemas">
       <div class="tools">
-        <TypedSearch
+        <DebouncedSearch
           label="Find subjects by prefix"
           value={prefix}
           done={(text) => changeQuery(['schemas'], { search: text })}

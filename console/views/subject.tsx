@@ -2,7 +2,7 @@
 
 import { type SchemaVersion, subjectSegment } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Loaded } from '../parts/state.tsx'
@@ -12,15 +12,15 @@ import type { ViewProps } from './views.ts'
 
 export const SCHEMA_TYPE_NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' } as const
 
-const AGAIN_MS = 10_000
+const REFRESH_MS = 10_000
 const NO_COMPARISON = 'none'
 const DIFF_ELEMENTS = { same: 'span', added: 'ins', removed: 'del' } as const
 
 export function Subject({ subject, query }: { readonly subject: string } & Pick<ViewProps, 'query'>) {
-  const versions = useAnswer(
+  const versions = useApiQuery(
     `versions ${subject}`,
     (api, signal) => api.registry<number[]>(`/subjects/${subjectSegment(subject)}/versions`, {}, signal),
-    AGAIN_MS,
+    REFRESH_MS,
   )
   const choose = (changed: Record<string, string>): void => changeQuery(['schemas', subject], changed)
   return (
@@ -77,7 +77,7 @@ export function Subject({ subject, query }: { readonly subject: string } & Pick<
 
 /** Needs DescribeConfigs, which a reader of the subject may lack. */
 function Compatibility({ subject }: { readonly subject: string }) {
-  const { data, error } = useAnswer(
+  const { data, error } = useApiQuery(
     `compatibility ${subject}`,
     (api, signal) =>
       api.registry<{ compatibilityLevel: string }>(
@@ -85,7 +85,7 @@ function Compatibility({ subject }: { readonly subject: string }) {
         { defaultToGlobal: true },
         signal,
       ),
-    AGAIN_MS,
+    REFRESH_MS,
   )
   return (
     <span class="quiet" title={error?.message}>
@@ -96,7 +96,7 @@ function Compatibility({ subject }: { readonly subject: string }) {
 
 function Version(props: { readonly subject: string; readonly version: number; readonly against: number }) {
   const { subject, version, against } = props
-  const both = useAnswer(`schema ${version} ${against} ${subject}`, (api, signal) => {
+  const both = useApiQuery(`schema ${version} ${against} ${subject}`, (api, signal) => {
     const get = (one: number): Promise<SchemaVersion> =>
       api.registry(`/subjects/${subjectSegment(subject)}/versions/${one}`, { deleted: true }, signal)
     return Promise.all([get(version), get(against)])

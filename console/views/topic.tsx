@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import type { ConfigChange, PartitionDetail } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { GroupTable } from '../parts/group-list.tsx'
 import { HeldBackPanel } from '../parts/held-back.tsx'
@@ -12,17 +12,17 @@ import { Page, Panel } from '../parts/page.tsx'
 import { Replicas } from '../parts/replicas.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Empty, Loaded } from '../parts/state.tsx'
-import { Tier } from '../parts/tier.tsx'
+import { TieredStoragePanel } from '../parts/tier.tsx'
 import { AddPartitions, DeleteTopic, EmptyTopic } from '../parts/topic-dialogs.tsx'
 import { bytes, count } from '../words/format.ts'
 
-const AGAIN_MS = 3000
+const REFRESH_MS = 3000
 /** The refresh interval of the topic's consumer groups. It is long because the request queries every group. */
 const READERS_AGAIN_MS = 10_000
 const READERS_SHOWN = 100
 
 export function Topic({ name }: { readonly name: string; readonly query: unknown }) {
-  const topic = useAnswer(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal), AGAIN_MS)
+  const topic = useApiQuery(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal), REFRESH_MS)
   const [dialog, setDialog] = useState<'grow' | 'empty' | 'delete' | undefined>(undefined)
   const close = (): void => setDialog(undefined)
   const isMissing = topic.data === undefined && topic.error?.status === 404
@@ -65,7 +65,7 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
           </Panel>
         )}
       </Loaded>
-      {topic.data && <Tier of={topic.data} />}
+      {topic.data && <TieredStoragePanel of={topic.data} />}
       {!isMissing && <Readers topic={name} />}
       {!isMissing && <Settings topic={name} />}
       {dialog === 'delete' && <DeleteTopic name={name} onClose={close} />}
@@ -92,7 +92,7 @@ const columns: readonly Column<PartitionDetail>[] = [
 ]
 
 function Readers({ topic }: { readonly topic: string }) {
-  const groups = useAnswer(
+  const groups = useApiQuery(
     `readers of ${topic}`,
     (api, signal) => api.get('/groups', { topic, limit: READERS_SHOWN }, signal),
     READERS_AGAIN_MS,
@@ -123,7 +123,7 @@ function Readers({ topic }: { readonly topic: string }) {
 
 function Settings({ topic }: { readonly topic: string }) {
   const { api, done } = useApp()
-  const configs = useAnswer(`configs of ${topic}`, (asked, signal) =>
+  const configs = useApiQuery(`configs of ${topic}`, (asked, signal) =>
     asked.get('/topics/{name}/configs', { name: topic }, signal),
   )
   const change = async (changes: ConfigChange): Promise<void> => {

@@ -3,8 +3,8 @@
 import { useState } from 'preact/hooks'
 import type { TopicRow } from '../api/types.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { allTopics, someTopics, type TopicList } from '../live/topic-list.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { loadAllTopics, loadTopicPage, type TopicList } from '../live/topic-list.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { CreateTopic } from '../parts/create-topic.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
@@ -15,7 +15,7 @@ import { bytes, count } from '../words/format.ts'
 import { Topic } from './topic.tsx'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 15_000
+const REFRESH_MS = 15_000
 const NONE: Promise<TopicList> = Promise.resolve({ rows: [], next: null })
 
 export function Topics({ path, query }: ViewProps) {
@@ -45,15 +45,15 @@ function List({ query }: { readonly query: ViewProps['query'] }) {
   const [creating, setCreating] = useState(false)
   const internal = query['internal'] === 'true'
   const search = query['search'] ?? ''
-  const listed = useAnswer<TopicList>(
+  const listed = useApiQuery<TopicList>(
     `topics ${internal}`,
-    (api, signal, meanwhile) => allTopics(api, { internal }, signal, meanwhile),
-    AGAIN_MS,
+    (api, signal, meanwhile) => loadAllTopics(api, { internal }, signal, meanwhile),
+    REFRESH_MS,
   )
   // Search on the server until the full list has loaded.
   const early = search !== '' && listed.data?.next !== null
-  const found = useAnswer(early ? `topics ${internal} ${search}` : '', (api, signal) =>
-    early ? someTopics(api, { internal, search }, signal) : NONE,
+  const found = useApiQuery(early ? `topics ${internal} ${search}` : '', (api, signal) =>
+    early ? loadTopicPage(api, { internal, search }, signal) : NONE,
   )
   const topics = early ? found : listed
   const find = (changed: Record<string, string>): void => changeQuery(['topics'], changed)

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { TransactionDetail, TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
@@ -12,13 +12,13 @@ import { Empty, Loaded } from '../parts/state.tsx'
 import { TransactionState } from '../parts/transaction-cells.tsx'
 import { count, duration, UNKNOWN } from '../words/format.ts'
 
-const AGAIN_MS = 2000
+const REFRESH_MS = 2000
 
 export function Transaction({ id }: { readonly id: string }) {
-  const answer = useAnswer(
+  const answer = useApiQuery(
     `transaction ${id}`,
     (api, signal) => api.get('/transactions/{transactionalId}', { transactionalId: id }, signal),
-    AGAIN_MS,
+    REFRESH_MS,
   )
   const [aborting, setAborting] = useState<TransactionRow | undefined>(undefined)
   const isOngoing = answer.data?.state === 'Ongoing'

@@ -3,10 +3,10 @@
 import { useState } from 'preact/hooks'
 import type { TransactionPage, TransactionRow } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Page } from '../parts/page.tsx'
-import { TypedSearch } from '../parts/search-form.tsx'
+import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { Caveat, Empty, Loaded } from '../parts/state.tsx'
 import { AbortButton, TransactionLink, TransactionState } from '../parts/transaction-cells.tsx'
@@ -14,7 +14,7 @@ import { count, duration, UNKNOWN } from '../words/format.ts'
 import { Transaction } from './transaction.tsx'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 5000
+const REFRESH_MS = 5000
 /** Each request makes the coordinators list every id that is in scope. */
 const AGAIN_ALL_MS = 30_000
 const ROWS_MAX = 500
@@ -39,10 +39,10 @@ export function Transactions({ path, query }: ViewProps) {
 
 function List(props: { readonly scope: (typeof SCOPES)[number]; readonly search: string }) {
   const { scope, search } = props
-  const page = useAnswer(
+  const page = useApiQuery(
     `transactions ${scope.name} ${search}`,
     (api, signal) => api.get('/transactions', { ...scope.filter, search, limit: ROWS_MAX }, signal),
-    scope.name === 'all' ? AGAIN_ALL_MS : AGAIN_MS,
+    scope.name === 'all' ? AGAIN_ALL_MS : REFRESH_MS,
   )
   const [aborting, setAborting] = useState<TransactionRow | undefined>(undefined)
   const none = search === '' ? scope.none : 'No transactional ID matches'
@@ -60,7 +60,7 @@ function List(props: { readonly scope: (typeof SCOPES)[number]; readonly search:
             </option>
           ))}
         </select>
-        <TypedSearch
+        <DebouncedSearch
           label="Find a transactional ID"
           value={search}
           done={(text) => changeQuery(['transactions'], { search: text })}

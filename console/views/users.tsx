@@ -5,7 +5,7 @@ import { invalidInput } from '../api/client.ts'
 import type { UserRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useAnswer } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-answer.ts'
 import { Field, FormDialog } from '../parts/dialog.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
@@ -16,12 +16,12 @@ import { Empty, Loaded } from '../parts/state.tsx'
 import { visibleName } from '../words/visible.ts'
 import type { ViewProps } from './views.ts'
 
-const AGAIN_MS = 15_000
+const REFRESH_MS = 15_000
 
 type Open = { readonly dialog: 'create' } | { readonly dialog: 'password' | 'delete'; readonly name: string }
 
 export function Users({ query: { search = '' } }: ViewProps) {
-  const users = useAnswer('users', (api, signal) => api.get('/users', {}, signal), AGAIN_MS)
+  const users = useApiQuery('users', (api, signal) => api.get('/users', {}, signal), REFRESH_MS)
   const [open, setOpen] = useState<Open>()
   const dialogProps = { onDone: users.again, onClose: () => setOpen(undefined) }
   const columns: readonly Column<UserRow>[] = [

@@ -4,7 +4,7 @@ import type { ConfigEntry } from '../api/types.ts'
 import { bytes, duration } from './format.ts'
 
 /** Returns undefined if the value is not a number or is already readable as it is. */
-export function amountOf({ name, value, unit }: Pick<ConfigEntry, 'name' | 'value' | 'unit'>) {
+export function formatConfigValue({ name, value, unit }: Pick<ConfigEntry, 'name' | 'value' | 'unit'>) {
   const number = Number(value)
   if (value === null || value === '' || !Number.isFinite(number) || number < 1000) return undefined
   // The maximum 64-bit value conventionally means "never" or "unlimited".

@@ -1,35 +1,35 @@
 // Formats a record's bytes as text, JSON or hex.
 
-import type { Data, RecordRow } from '../api/types.ts'
+import type { RecordData, RecordRow } from '../api/types.ts'
 import { indentedJson } from './pretty-json.ts'
 
-export type Form = 'json' | 'text' | 'hex'
+export type DisplayFormat = 'json' | 'text' | 'hex'
 
 /** A key or value as its decoded JSON, if it has any. */
-export function readable(data: Data, decoded: RecordRow['valueDecoded']): Data {
+export function decodedOrRaw(data: RecordData, decoded: RecordRow['valueDecoded']): RecordData {
   return decoded?.json === undefined ? data : { text: decoded.json }
 }
 
 /** The most readable format: JSON for an object or array, hex for binary data, otherwise text. */
-export function bestForm(data: Data): Form {
+export function bestDisplayFormat(data: RecordData): DisplayFormat {
   if (data === null || 'base64' in data) return data === null ? 'text' : 'hex'
   return prettyJson(data) === undefined ? 'text' : 'json'
 }
 
-export function shown(data: Data, form: Form): string {
+export function formatData(data: RecordData, form: DisplayFormat): string {
   if (data === null) return ''
   if (form === 'hex') return hexadecimal(bytesOf(data))
-  if (form === 'json') return prettyJson(data) ?? shown(data, 'text')
+  if (form === 'json') return prettyJson(data) ?? formatData(data, 'text')
   return 'text' in data ? data.text : new TextDecoder().decode(bytesOf(data))
 }
 
 /** Returns undefined if the data is not a JSON object or array. */
-export function prettyJson(data: Data): string | undefined {
+export function prettyJson(data: RecordData): string | undefined {
   return data !== null && 'text' in data ? indentedJson(data.text) : undefined
 }
 
 /** The untruncated key or header value, as text or hex. */
-export function whole(data: NonNullable<Data>, asHex: boolean): string {
+export function formatUntruncated(data: NonNullable<RecordData>, asHex: boolean): string {
   return 'text' in data && !asHex ? data.text : hexOf(bytesOf(data)).join(' ')
 }
 
@@ -37,7 +37,7 @@ const PREVIEW_CHARACTERS = 300
 const PREVIEW_BYTES = 32
 
 /** A one-line preview for lists. It ends in `…` if truncated. */
-export function preview(data: NonNullable<Data>): string {
+export function preview(data: NonNullable<RecordData>): string {
   if ('text' in data) {
     const start = data.text.slice(0, PREVIEW_CHARACTERS).replace(/\s+/g, ' ')
     return data.text.length > PREVIEW_CHARACTERS ? `${start}…` : start
@@ -48,7 +48,7 @@ export function preview(data: NonNullable<Data>): string {
   return bytes.length > PREVIEW_BYTES ? `${start} …` : start
 }
 
-export function bytesOf(data: NonNullable<Data>): Uint8Array {
+export function bytesOf(data: NonNullable<RecordData>): Uint8Array {
   if ('text' in data) return new TextEncoder().encode(data.text)
   return Uint8Array.from(atob(data.base64), (char) => char.charCodeAt(0))
 }

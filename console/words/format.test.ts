@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ago, bytes, bytesPerSecond, count, duration, many, milliseconds, perSecond } from './format.ts'
+import { ago, bytes, bytesPerSecond, count, duration, pluralize, milliseconds, perSecond } from './format.ts'
 
 test('numbers have three significant digits and a unit', () => {
   const sizes = [0, 999, 1000, 1234, 999_499, 999_500, 12_345_678, 3.4e15, 5e18]
@@ -41,5 +41,5 @@ test('durations use their two largest units', () => {
   assert.equal(ago(1000, 2000), 'just now')
   assert.equal(ago(0, 125_000), '2 min ago')
   assert.equal(ago(0, 30_000), '30 s ago')
-  assert.deepEqual([many(1, 'topic'), many(1500, 'topic')], ['1 topic', '1,500 topics'])
+  assert.deepEqual([pluralize(1, 'topic'), pluralize(1500, 'topic')], ['1 topic', '1,500 topics'])
 })

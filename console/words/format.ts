@@ -71,15 +71,15 @@ export function ago(atMs: number, nowMs: number): string {
 const pad = (value: number, length = 2): string => String(value).padStart(length, '0')
 
 /** Formats the local time of day: `14:03:59`. */
-export function clock(atMs: number): string {
+export function formatTimeOfDay(atMs: number): string {
   const at = new Date(atMs)
   return `${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`
 }
 
 /** Formats the local date and time: `2026-12-18 14:03:59.120`. */
-export function moment(atMs: number): string {
+export function formatDateTime(atMs: number): string {
   const at = new Date(atMs)
-  return `${day(atMs)} ${clock(atMs)}.${pad(at.getMilliseconds(), 3)}`
+  return `${day(atMs)} ${formatTimeOfDay(atMs)}.${pad(at.getMilliseconds(), 3)}`
 }
 
 export function day(atMs: number): string {
@@ -88,6 +88,6 @@ export function day(atMs: number): string {
 }
 
 /** `1 partition`, `2 partitions`. */
-export function many(amount: number, one: string, more = `${one}s`): string {
+export function pluralize(amount: number, one: string, more = `${one}s`): string {
   return `${count(amount)} ${amount === 1 ? one : more}`
 }

@@ -1,7 +1,7 @@
 // The progress of all reassignments in one line.
 
 import type { Reassignments } from '../api/types.ts'
-import { bytes, bytesPerSecond, count, duration, many } from './format.ts'
+import { bytes, bytesPerSecond, count, duration, pluralize } from './format.ts'
 
 export type Move = Reassignments['moves'][number]
 
@@ -9,7 +9,7 @@ export function progressSentence(progress: Reassignments['progress']): string {
   const { partitions, blocked, bytesRemaining, secondsRemaining, throttle } = progress
   const rate = progress.bytesPerSecond > 0 ? ` at ${bytesPerSecond(progress.bytesPerSecond)}` : ''
   return [
-    many(partitions, 'partition'),
+    pluralize(partitions, 'partition'),
     ...(bytesRemaining > 0 ? [`${bytes(bytesRemaining)} to copy${rate}`] : []),
     ...(secondsRemaining === null ? [] : [`about ${duration(secondsRemaining * 1000)} left`]),
     ...(blocked > 0 ? [`${count(blocked)} blocked`] : []),

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ClusterStatus, PartitionTotals } from '../api/types.ts'
-import { troublesOf, verdictOf } from './quorum.ts'
+import { clusterProblems, summarizeHealth } from './quorum.ts'
 
 function cluster(
   up: readonly boolean[],
@@ -34,7 +34,7 @@ function cluster(
 }
 
 const said = (status: ClusterStatus): string => {
-  const { mood, headline, detail } = verdictOf(status)
+  const { mood, headline, detail } = summarizeHealth(status)
   return `${mood}: ${headline}. ${detail}`
 }
 
@@ -64,12 +64,14 @@ test('the summary does not hide leaderless partitions', () => {
 })
 
 test('each problem states its cause or consequence', () => {
-  assert.deepEqual(troublesOf(cluster([true, true, true])), [])
-  const [first = '', second = ''] = troublesOf(cluster([true, false, true], { underReplicated: 3, underMinInSync: 1 }))
+  assert.deepEqual(clusterProblems(cluster([true, true, true])), [])
+  const [first = '', second = ''] = clusterProblems(
+    cluster([true, false, true], { underReplicated: 3, underMinInSync: 1 }),
+  )
   assert.match(first, /^1 partition rejects writes with acks=all/)
   assert.match(second, /^3 partitions are under-replicated: node 2 is down/)
-  assert.match(troublesOf(cluster([true, true], { underReplicated: 1 }))[0] ?? '', /catching up/)
-  const [both = ''] = troublesOf(cluster([true, false, false], { underReplicated: 3 }))
+  assert.match(clusterProblems(cluster([true, true], { underReplicated: 1 }))[0] ?? '', /catching up/)
+  const [both = ''] = clusterProblems(cluster([true, false, false], { underReplicated: 3 }))
   assert.match(both, /node 2 and node 3 are down/)
 })
 
@@ -79,9 +81,9 @@ test('only metadata voters count towards the quorum', () => {
     const nodes = status.nodes.map((node) => ({ ...node, role: node.nodeId <= 3 ? 'voter' : 'learner' }) as const)
     return { ...status, nodes }
   }
-  assert.match(verdictOf(withLearners([true, true, false, false])).detail, /^Writes are accepted/)
+  assert.match(summarizeHealth(withLearners([true, true, false, false])).detail, /^Writes are accepted/)
   assert.match(
-    verdictOf(withLearners([true, false, false, true, true])).detail,
+    summarizeHealth(withLearners([true, false, false, true, true])).detail,
     /no quorum.* 2 of its voters \(node 1, 2, 3\) are up/,
   )
 })

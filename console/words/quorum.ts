@@ -1,12 +1,12 @@
 // Summarizes cluster health in plain words: whether writes are accepted, and what would stop them.
 
 import type { ClusterStatus, NodeStatus } from '../api/types.ts'
-import { count, many } from './format.ts'
+import { count, pluralize } from './format.ts'
 
-export type Mood = 'good' | 'warn' | 'bad'
+export type HealthLevel = 'good' | 'warn' | 'bad'
 
-export interface Verdict {
-  readonly mood: Mood
+export interface HealthSummary {
+  readonly mood: HealthLevel
   readonly headline: string
   readonly detail: string
 }
@@ -17,7 +17,7 @@ export function machinesOf(nodes: readonly NodeStatus[]): NodeStatus[][] {
   return [...new Set(names)].map((name) => nodes.filter((_, i) => names[i] === name))
 }
 
-export function verdictOf({ nodes, partitions, controller, spareNodes }: ClusterStatus): Verdict {
+export function summarizeHealth({ nodes, partitions, controller, spareNodes }: ClusterStatus): HealthSummary {
   const machines = machinesOf(nodes)
   const unit = machines.length < nodes.length ? 'machine' : 'node'
   const up = machines.filter((shards) => shards.every((node) => node.up)).length
@@ -44,7 +44,7 @@ export function verdictOf({ nodes, partitions, controller, spareNodes }: Cluster
   }
   const { offline, total } = partitions
   if (offline > 0) {
-    const which = `${count(offline)} of ${many(total, 'partition')} ${offline === 1 ? 'is' : 'are'}`
+    const which = `${count(offline)} of ${pluralize(total, 'partition')} ${offline === 1 ? 'is' : 'are'}`
     return {
       mood: 'bad',
       headline,
@@ -72,7 +72,7 @@ function outlook(
   total: number,
   up: number,
   { unit, spareVoters, spare }: { readonly unit: string; readonly spareVoters: number; readonly spare: number },
-): Pick<Verdict, 'mood' | 'detail'> {
+): Pick<HealthSummary, 'mood' | 'detail'> {
   if (total === 1) {
     return {
       mood: up === 1 ? 'good' : 'warn',
@@ -91,7 +91,7 @@ function outlook(
 }
 
 /** The cluster's current problems, most urgent first. Each states its cause or consequence. */
-export function troublesOf({ nodes, partitions, joining }: ClusterStatus): string[] {
+export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): string[] {
   const { underMinInSync, underReplicated } = partitions
   const down = nodes.filter((node) => !node.up)
   const draining = nodes.filter((node) => node.draining)
@@ -99,12 +99,12 @@ export function troublesOf({ nodes, partitions, joining }: ClusterStatus): strin
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'
-    troubles.push(`${many(underMinInSync, 'partition')} ${refuse} writes with acks=all: ${why}.`)
+    troubles.push(`${pluralize(underMinInSync, 'partition')} ${refuse} writes with acks=all: ${why}.`)
   }
   if (underReplicated > 0) {
     const are = underReplicated === 1 ? 'is' : 'are'
     const why = down.length === 0 ? 'replicas are catching up' : `node ${listed(down)} down`
-    troubles.push(`${many(underReplicated, 'partition')} ${are} under-replicated: ${why}.`)
+    troubles.push(`${pluralize(underReplicated, 'partition')} ${are} under-replicated: ${why}.`)
   }
   if (draining.length > 0) {
     const lead = draining.length === 1 ? 'it leads' : 'they lead'

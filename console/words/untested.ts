@@ -2,7 +2,7 @@
 
 import type { Search } from '../live/records.ts'
 import type { ScanCounts } from '../live/scan-counts.ts'
-import { count, many } from './format.ts'
+import { count, pluralize } from './format.ts'
 
 type Reason = readonly [count: number, why: string]
 
@@ -14,7 +14,7 @@ export function untestedNotes(search: Search, counts: ScanCounts): string[] {
     notes.push('The JSON field value is not applied until you name the JSON field.')
   }
   if (undecoded > 0) {
-    notes.push(`${many(undecoded, 'message')} could not be decoded, so the filters saw only the raw bytes.`)
+    notes.push(`${pluralize(undecoded, 'message')} could not be decoded, so the filters saw only the raw bytes.`)
   }
   if (untested !== undefined) {
     notes.push(
@@ -44,5 +44,5 @@ function sentence(subject: string, reasons: readonly Reason[]): string[] {
   if (found.length === 0) return []
   const total = found.reduce((sum, [n]) => sum + n, 0)
   const listed = found.map(([n, why]) => `${count(n)} ${why}`).join('; ')
-  return [`${subject} could not test ${many(total, 'message')}: ${listed}.`]
+  return [`${subject} could not test ${pluralize(total, 'message')}: ${listed}.`]
 }

@@ -8,7 +8,7 @@ import { cachePath } from '../paths.ts'
 export const cacheDirectory = cachePath('compat')
 
 /** A path in the cache that changes with the contents of the source files. */
-export function builtFrom(what: string, sources: readonly string[]): string {
+export function buildCachePath(what: string, sources: readonly string[]): string {
   const hash = createHash('sha256')
   for (const source of sources) hash.update(readFileSync(source))
   return path.join(cacheDirectory, `${what}-${hash.digest('hex').slice(0, 12)}`)

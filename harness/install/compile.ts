@@ -3,8 +3,8 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { builtFrom, createOnce } from './cache.ts'
-import { install, KAFKA_POM, kafkaClassPath, orInstall, required, works } from './provide.ts'
+import { buildCachePath, createOnce } from './cache.ts'
+import { install, KAFKA_POM, kafkaClassPath, aptInstallIfMissing, throwIfMissing, runsSuccessfully } from './provide.ts'
 
 export interface Compiled {
   /** The program, or for Java the class path. It exists once `build` has resolved. */
@@ -21,9 +21,9 @@ const filesIn = (directory: string): string[] =>
     .map((name) => path.join(directory, name))
 
 export function goProgram(name: string, module: string): Compiled {
-  const program = builtFrom(name, filesIn(module))
+  const program = buildCachePath(name, filesIn(module))
   const compile = async (staging: string) => {
-    required(await orInstall(() => works('go', ['version']), ['golang-go']))
+    throwIfMissing(await aptInstallIfMissing(() => runsSuccessfully('go', ['version']), ['golang-go']))
     await runOk('go', ['build', '-trimpath', '-o', staging, '.'], { cwd: module, timeoutMs })
   }
   return { path: program, build: () => createOnce(program, compile) }
@@ -32,7 +32,7 @@ export function goProgram(name: string, module: string): Compiled {
 /** Classes that use Kafka's jars. They need `install('java')`. */
 export function javaClasses(name: string, directory: string): Compiled {
   const sources = filesIn(directory).filter((file) => file.endsWith('.java'))
-  const classes = builtFrom(name, [...sources, KAFKA_POM])
+  const classes = buildCachePath(name, [...sources, KAFKA_POM])
   const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', kafkaClassPath]
   const compile = (staging: string) => runOk('javac', [...options, '-d', staging, ...sources], { timeoutMs })
   const classPath = `${classes}:${kafkaClassPath}`
@@ -42,7 +42,7 @@ export function javaClasses(name: string, directory: string): Compiled {
 /** Builds a C program that uses librdkafka, and returns its path. */
 export async function buildC(source: string): Promise<string> {
   await install('librdkafka-dev')
-  return createOnce(builtFrom(path.basename(source, '.c'), [source]), (staging) =>
+  return createOnce(buildCachePath(path.basename(source, '.c'), [source]), (staging) =>
     runOk('cc', ['-O2', '-o', staging, source, '-lrdkafka', '-lpthread']),
   )
 }

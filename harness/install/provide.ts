@@ -16,7 +16,7 @@ export const newestPython = path.join(newestDirectory, 'bin/python3')
 export const seaweedfs = path.join(cacheDirectory, 'seaweedfs-4.18/bin/weed')
 export const rclone = path.join(cacheDirectory, 'rclone-1.73.3/bin/rclone')
 
-export type Need =
+export type ToolDependency =
   | 'kcat'
   | 'confluent'
   | 'python-newest'
@@ -30,34 +30,38 @@ export type Need =
   | 'networks'
 
 /** Installs a dependency if it is missing. Returns undefined on success, or the reason for the failure. */
-export async function provide(need: Need): Promise<string | undefined> {
+export async function provide(need: ToolDependency): Promise<string | undefined> {
   switch (need) {
     case 'kcat':
-      return orInstall(() => works('kcat', ['-V']), ['kcat'])
+      return aptInstallIfMissing(() => runsSuccessfully('kcat', ['-V']), ['kcat'])
     case 'confluent':
-      return orInstall(() => works(systemPython, ['-c', 'import confluent_kafka']), ['python3-confluent-kafka'])
+      return aptInstallIfMissing(
+        () => runsSuccessfully(systemPython, ['-c', 'import confluent_kafka']),
+        ['python3-confluent-kafka'],
+      )
     case 'python-newest':
       return provideNewestPython()
     case 'kafka-python':
-      return orInstall(
-        () => works(systemPython, ['-c', 'import kafka, snappy, lz4.frame, zstandard']),
+      return aptInstallIfMissing(
+        () => runsSuccessfully(systemPython, ['-c', 'import kafka, snappy, lz4.frame, zstandard']),
         ['python3-kafka', 'python3-snappy', 'python3-lz4', 'python3-zstandard'],
       )
     case 'librdkafka-dev':
-      return orInstall(
-        async () => existsSync('/usr/include/librdkafka/rdkafka.h') && (await works('cc', ['--version'])),
+      return aptInstallIfMissing(
+        async () => existsSync('/usr/include/librdkafka/rdkafka.h') && (await runsSuccessfully('cc', ['--version'])),
         ['librdkafka-dev', 'gcc', 'libc6-dev'],
       )
     case 'prometheus':
-      return orInstall(
-        async () => (await works('prometheus', ['--version'])) && (await works('promtool', ['--version'])),
+      return aptInstallIfMissing(
+        async () =>
+          (await runsSuccessfully('prometheus', ['--version'])) && (await runsSuccessfully('promtool', ['--version'])),
         ['prometheus'],
       )
     case 'chromium':
-      return orInstall(() => works('chromium', ['--version']), ['chromium'])
+      return aptInstallIfMissing(() => runsSuccessfully('chromium', ['--version']), ['chromium'])
     case 'networks':
-      return orInstall(
-        async () => (await works('ip', ['-V'])) && (await works('nft', ['--version'])),
+      return aptInstallIfMissing(
+        async () => (await runsSuccessfully('ip', ['-V'])) && (await runsSuccessfully('nft', ['--version'])),
         ['nftables', 'iproute2'],
       )
     case 'java':
@@ -70,11 +74,11 @@ export async function provide(need: Need): Promise<string | undefined> {
 }
 
 /** Like `provide`, but throws on failure. */
-export async function install(need: Need): Promise<void> {
-  required(await provide(need))
+export async function install(need: ToolDependency): Promise<void> {
+  throwIfMissing(await provide(need))
 }
 
-export function required(whyMissing: string | undefined): void {
+export function throwIfMissing(whyMissing: string | undefined): void {
   if (whyMissing !== undefined) throw new Error(whyMissing)
 }
 
@@ -83,7 +87,7 @@ export const whyFailed = (installing: Promise<unknown>): Promise<string | undefi
   installing.then(() => undefined, String)
 
 /** Whether the program exists and exits with 0. */
-export async function works(command: string, args: readonly string[]): Promise<boolean> {
+export async function runsSuccessfully(command: string, args: readonly string[]): Promise<boolean> {
   try {
     return (await run(command, args, { timeoutMs: 30_000 })).code === 0
   } catch {
@@ -92,7 +96,7 @@ export async function works(command: string, args: readonly string[]): Promise<b
 }
 
 /** Installs these Debian packages unless `there` returns true. Returns the reason for a failure, or undefined. */
-export async function orInstall(
+export async function aptInstallIfMissing(
   there: () => Promise<boolean>,
   packages: readonly string[],
 ): Promise<string | undefined> {
@@ -119,9 +123,12 @@ export async function orInstall(
 
 /** Installs the newest Python clients from PyPI into a virtual environment. */
 async function provideNewestPython(): Promise<string | undefined> {
-  const there = () => works(newestPython, ['-c', 'import confluent_kafka, kafka'])
+  const there = () => runsSuccessfully(newestPython, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
-  const noVenv = await orInstall(() => works(systemPython, ['-c', 'import ensurepip, venv']), ['python3-venv'])
+  const noVenv = await aptInstallIfMissing(
+    () => runsSuccessfully(systemPython, ['-c', 'import ensurepip, venv']),
+    ['python3-venv'],
+  )
   if (noVenv !== undefined) return noVenv
   rmSync(newestDirectory, { recursive: true, force: true })
   await run(systemPython, ['-m', 'venv', newestDirectory])
@@ -134,8 +141,8 @@ const aptOptions = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive
 
 /** Installs Maven and a JDK (version 17) if they are missing. */
 export async function provideJava(): Promise<string | undefined> {
-  return orInstall(
-    async () => (await works('javac', ['-version'])) && (await works('mvn', ['-v'])),
+  return aptInstallIfMissing(
+    async () => (await runsSuccessfully('javac', ['-version'])) && (await runsSuccessfully('mvn', ['-v'])),
     ['openjdk-17-jdk-headless', 'maven'],
   )
 }

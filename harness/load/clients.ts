@@ -1,7 +1,7 @@
 // All clients of `npm run failures`: those of `load-clients.ts` and additional ones, each with its dependencies.
 
 import path from 'node:path'
-import { newestPython, type Need } from '../install/provide.ts'
+import { newestPython, type ToolDependency } from '../install/provide.ts'
 import {
   clientProgram,
   idempotentClient,
@@ -12,14 +12,14 @@ import {
 } from '../../src/chaos/clients/load-clients.ts'
 
 /** Returns the path of a program in the `clients/` subdirectory. */
-export function programHere(file: string): string {
+export function clientProgramPath(file: string): string {
   return path.join(import.meta.dirname, 'clients', file)
 }
 
 export type ClientName = LoadClientName | 'kafkajs' | 'librdkafka-newest' | 'kafka-python'
 
 interface NeedyClient extends ClientKind {
-  readonly needs: readonly Need[]
+  readonly needs: readonly ToolDependency[]
 }
 
 export const clients: Readonly<Record<ClientName, NeedyClient>> = {
@@ -30,7 +30,7 @@ export const clients: Readonly<Record<ClientName, NeedyClient>> = {
     ...idempotentClient,
     failsWithinMs: (timeoutMs) => 3 * timeoutMs,
     needs: [],
-    command: () => [process.execPath, programHere('kafkajs.ts')],
+    command: () => [process.execPath, clientProgramPath('kafkajs.ts')],
   },
   librdkafka: { ...loadClients.librdkafka, needs: ['confluent'] },
   'librdkafka-newest': {
@@ -46,7 +46,7 @@ export const clients: Readonly<Record<ClientName, NeedyClient>> = {
     ordered: false,
     givesUp: true,
     needs: ['kafka-python'],
-    command: () => [systemPython, programHere('kafka_python.py')],
+    command: () => [systemPython, clientProgramPath('kafka_python.py')],
   },
 }
 

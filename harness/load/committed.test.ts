@@ -1,4 +1,4 @@
-// Tests that `CommittedWatch` waits for a group's committed offsets and detects when one moves backwards.
+// Tests that `CommittedOffsetMonitor` waits for a group's committed offsets and detects when one moves backwards.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { Producer } from '../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Chronik } from '../../src/server/chronik.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
-import { CommittedWatch } from './committed.ts'
+import { CommittedOffsetMonitor } from './committed.ts'
 import { waitFor } from '../wait.ts'
 
 const PATIENCE_MS = 60_000
@@ -32,7 +32,7 @@ test('the watch waits for committed offsets, and reports one that moves backward
   }
   const problems: string[] = []
   const problem = (text: string): unknown => problems.push(text)
-  const watch = new CommittedWatch(env, { bootstrap, topic, partitions: 1, group, problem })
+  const watch = new CommittedOffsetMonitor(env, { bootstrap, topic, partitions: 1, group, problem })
   context.after(() => watch.close())
   await commit(2)
   await assert.rejects(watch.reached(0), /readers committed only [02] of 3 in partition 0/)

@@ -7,20 +7,20 @@ import { fetchCommitted, type CommittedOffset } from '../../src/client/consumer/
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
-import type { TopicAt } from '../../src/chaos/clients/whole-log.ts'
+import type { TopicLocation } from '../../src/chaos/clients/whole-log.ts'
 import { waitFor } from '../wait.ts'
 
 const LOOK_EVERY_MS = 100
 const ANSWER_MS = 30_000
 
-export interface WatchOptions extends TopicAt {
+export interface WatchOptions extends TopicLocation {
   readonly group: string
   /** The longest that an offset request may take. Defaults to 30 seconds. */
   readonly answerMsMax?: number
   readonly problem: (text: string) => void
 }
 
-export class CommittedWatch {
+export class CommittedOffsetMonitor {
   readonly #options: WatchOptions
   readonly #cluster: Cluster
   readonly #coordinator: Coordinator

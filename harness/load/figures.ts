@@ -1,6 +1,6 @@
 // Collects timing distributions and formats text tables.
 
-export class Figures {
+export class TimingSamples {
   readonly #values = new Map<string, number[]>()
 
   add(name: string, ms: number): void {
@@ -14,7 +14,7 @@ export class Figures {
     return Math.max(...(this.#values.get(name) ?? []))
   }
 
-  take(other: Figures): void {
+  take(other: TimingSamples): void {
     for (const [name, values] of other.#values) for (const value of values) this.add(name, value)
   }
 

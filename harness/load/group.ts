@@ -5,9 +5,9 @@ import type { ClientEnv } from '../../src/client/client-env.ts'
 import type { Recorder } from '../../src/chaos/history/recorder.ts'
 import { LineProgram } from '../../src/chaos/processes/line-program.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { clients, programHere, type ClientName } from './clients.ts'
+import { clients, clientProgramPath, type ClientName } from './clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
-import { CommittedWatch, type WatchOptions } from './committed.ts'
+import { CommittedOffsetMonitor, type WatchOptions } from './committed.ts'
 import { waitFor } from '../wait.ts'
 
 export interface GroupOptions extends WatchOptions {
@@ -18,7 +18,7 @@ export interface GroupOptions extends WatchOptions {
 }
 
 /** An error that a client reported to the application. */
-export interface ToldError {
+export interface ReportedClientError {
   readonly atMs: number
   readonly text: string
 }
@@ -35,13 +35,13 @@ const READ_MS_MAX = 60_000
 const DISCONNECTS_KEPT = 10
 
 export class Group {
-  readonly errors: ToldError[] = []
+  readonly errors: ReportedClientError[] = []
   /** The number of partition assignments that members have received. */
   shares = 0
   readonly #options: GroupOptions
   readonly #recorder: Recorder
   readonly #members = new Map<string, LineProgram>()
-  readonly #watch: CommittedWatch
+  readonly #watch: CommittedOffsetMonitor
   /** The assigned partitions of each member. */
   readonly #has = new Map<string, readonly string[]>()
   readonly #givenMs: number[] = []
@@ -52,7 +52,7 @@ export class Group {
     this.#options = options
     this.#recorder = recorder
     for (let i = 1; i <= options.members; i++) this.#start(`${options.group}-${i}`)
-    this.#watch = new CommittedWatch(env, options)
+    this.#watch = new CommittedOffsetMonitor(env, options)
   }
 
   /** Resolves when every partition belongs to one member, and every member has some. */
@@ -97,7 +97,9 @@ export class Group {
     // Use the same interpreter as this client's load program.
     const [runtime, ...flags] = clients[client].command().slice(0, -1) as [string, ...string[]]
     const command: readonly [string, ...string[]] =
-      program === undefined ? [process.execPath, programHere('member.ts')] : [runtime, ...flags, programHere(program)]
+      program === undefined
+        ? [process.execPath, clientProgramPath('member.ts')]
+        : [runtime, ...flags, clientProgramPath(program)]
     const member = new LineProgram({
       name: `the member ${name}`,
       command: [...place(command), bootstrap, topic, group, name],
@@ -119,7 +121,7 @@ export class Group {
     } else if (word === 'disconnected') {
       const all = [...(this.#disconnects.get(name) ?? []), `${new Date().toISOString()} ${name} ${line}`]
       this.#disconnects.set(name, all.slice(-DISCONNECTS_KEPT))
-    } else this.#members.get(name)?.overhear(`${line}\n`)
+    } else this.#members.get(name)?.captureOutput(`${line}\n`)
   }
 
   #given(name: string, [partition, ...rest]: readonly string[]): void {

@@ -1,20 +1,20 @@
 // The final check of a run: reads the whole topic with two clients, compares the results, and checks the clients' history.
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
-import type { TopicAt } from '../../src/chaos/clients/whole-log.ts'
+import type { TopicLocation } from '../../src/chaos/clients/whole-log.ts'
 import { checkHistory } from '../../src/chaos/history/check.ts'
 import type { Recorder } from '../../src/chaos/history/recorder.ts'
 import { readBack } from '../../src/chaos/read-back.ts'
 import { totalsOf } from '../../src/chaos/totals.ts'
 import { type Delivery } from '../../src/chaos/clients/driver.ts'
 
-export interface Judged {
+export interface RunVerdict {
   readonly line: string
   /** Empty when nothing is wrong. */
   readonly problems: readonly string[]
 }
 
-export async function judged(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<Judged> {
+export async function checkRun(env: ClientEnv, recorder: Recorder, where: TopicLocation): Promise<RunVerdict> {
   const { whole, readBack: readings } = await readBack(env, recorder, where)
   const history = recorder.history()
   const anomalies = checkHistory(history)

@@ -5,7 +5,7 @@ import { Cluster } from '../../src/client/cluster.ts'
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import { ProduceError } from '../../src/client/producer/produce-batch.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import type { Body, Recorder } from '../../src/chaos/history/recorder.ts'
+import type { OperationBody, Recorder } from '../../src/chaos/history/recorder.ts'
 import { crcOf } from '../../src/chaos/history/tokens.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
@@ -44,7 +44,7 @@ export async function probe(env: ClientEnv, recorder: Recorder, options: ProbeOp
   })
   const token = `${name}/0`
   const value = new TextEncoder().encode(`${token}\n`)
-  const body = (outcome: 'ok' | 'fail' | 'indeterminate', offset: number): Body => {
+  const body = (outcome: 'ok' | 'fail' | 'indeterminate', offset: number): OperationBody => {
     const record = { topic, partition, value: token, crc: crcOf(null, value), outcome, offset }
     return { kind: 'produce', acks: 'all', idempotent: true, ordered: true, records: [record] }
   }

@@ -11,7 +11,7 @@ import { ROOT, cachePath } from '../paths.ts'
 const cache = cachePath('released')
 
 /** Why the released builds are not available in this checkout; undefined if they are. */
-export function whyMissing(): string | undefined {
+export function whyReleasesMissing(): string | undefined {
   const missing = RELEASES.find(({ commit }) => {
     const args = ['cat-file', '-e', `${commit}^{commit}`]
     return spawnSync('git', args, { cwd: ROOT, stdio: 'ignore' }).status !== 0
@@ -23,7 +23,7 @@ export function whyMissing(): string | undefined {
 /** Returns a checkout of the release, built with its own dependencies and build script. Its `bin/chronik` runs it. */
 export function releasedBuild({ commit }: Release): string {
   return once(path.join(cache, commit), (fresh) => {
-    extract(commit, fresh)
+    extractCommit(commit, fresh)
     execFileSync(process.execPath, ['tools/run.mjs', 'build'], { cwd: fresh, stdio: ['ignore', 2, 2] })
   })
 }
@@ -36,7 +36,7 @@ export function releasedSources({ commit }: Release): string {
   // The key includes this checkout's path, because the sources symlink to it and the cache may be shared or moved.
   const checkout = hash('sha256', ROOT).slice(0, 8)
   const made = once(path.join(cache, `${commit}-sources-${checkout}`), (fresh) => {
-    extract(commit, fresh, ['src', 'package.json'])
+    extractCommit(commit, fresh, ['src', 'package.json'])
     rmSync(path.join(fresh, 'src', 'env'), { recursive: true })
     symlinkSync(path.join(ROOT, 'src', 'env'), path.join(fresh, 'src', 'env'))
   })
@@ -44,7 +44,7 @@ export function releasedSources({ commit }: Release): string {
 }
 
 /** Extracts `paths`, or everything, of a commit or tree from the repository's history. */
-export function extract(commit: string, directory: string, paths: readonly string[] = []): void {
+export function extractCommit(commit: string, directory: string, paths: readonly string[] = []): void {
   const archive = execFileSync('git', ['archive', commit, ...paths], { cwd: ROOT, maxBuffer: 512 << 20 })
   execFileSync('tar', ['-x', '-C', directory], { input: archive })
 }

@@ -3,7 +3,7 @@
 
 import { tryParseJson } from '../base/try-parse.ts'
 import { type Disk, DiskError } from '../env/disk.ts'
-import { readFileIfThere } from '../storage/files.ts'
+import { readFileIfExists } from '../storage/files.ts'
 
 /** The fields of a report that the list shows. */
 export interface ReportSummary {
@@ -55,7 +55,7 @@ export class ChaosReports {
     const path = `${this.directory}/${id}/${FILES[as]}`
     const found = await this.#disk.stat(path)
     if (found?.kind !== 'file' || found.bytes > BYTES_MAX) return undefined
-    const bytes = await readFileIfThere(this.#disk, path)
+    const bytes = await readFileIfExists(this.#disk, path)
     return bytes === undefined ? undefined : new TextDecoder().decode(bytes)
   }
 

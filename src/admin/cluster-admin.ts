@@ -15,7 +15,7 @@ export interface ClusterAdmin {
   partitionsOf(topic: string): readonly PartitionView[]
   /** Returns undefined if the partition has no data in tiered storage. */
   tierOf(topic: string, partition: number): TierView | undefined
-  /** Like `partitionsOf`, but lazy and starting at index `from`, because a topic may have tens of thousands of partitions. */
+  /** Like `partitionsToConsume`, but lazy and starting at index `from`, because a topic may have tens of thousands of partitions. */
   eachPartition(topic: string, from?: number): Iterable<PartitionView>
 
   /** Transfers one partition's leadership. Resolves when the new leader has taken over or the transfer is known to have failed. */
@@ -62,13 +62,13 @@ export interface ClusterOverview {
   /** Nodes that were admitted and are still catching up with the metadata. Absent if there are none. */
   readonly joining?: readonly number[]
   /** Absent from the responses of version 0.1. */
-  readonly level?: LevelView
+  readonly level?: FeatureLevelView
   /** Absent if there are no suspect replicas. */
   readonly suspects?: SuspectsView
 }
 
 /** Feature levels (`base/format-level.ts`). */
-export interface LevelView {
+export interface FeatureLevelView {
   /** The active feature level. No format of a higher level is written. */
   readonly inForce: number
   /** The highest feature level that this node supports. */

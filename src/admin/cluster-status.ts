@@ -61,7 +61,7 @@ export interface PageRequest {
   readonly shows: (topic: string) => boolean
 }
 
-export async function statusOf(admin: ClusterAdmin, timers: Timers): Promise<ClusterStatus> {
+export async function computeClusterStatus(admin: ClusterAdmin, timers: Timers): Promise<ClusterStatus> {
   const leaders = new Map<number, number>()
   const replicas = new Map<number, number>()
   const behind = new Map<number, number>()
@@ -114,7 +114,7 @@ function spareVoters(voters: readonly number[], up: ReadonlySet<number>): number
 }
 
 /** Returns one page of partitions, sorted by topic name (by code unit) and then by index. */
-export async function pageOf(
+export async function partitionPageOf(
   admin: ClusterAdmin,
   timers: Timers,
   { topic, after, limit, shows }: PageRequest,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { HttpRequest, HttpResponse } from '../env/http.ts'
-import { answerConsole } from './console-files.ts'
+import { serveConsoleFile } from './console-files.ts'
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -15,7 +15,7 @@ const files = new Map([
 
 function ask(path: string, some: Partial<HttpRequest> = {}): HttpResponse | undefined {
   const request = { method: 'GET', path, query: '', headers: {}, body: '', remoteHost: '::1' }
-  return answerConsole({ ...request, ...some }, files)
+  return serveConsoleFile({ ...request, ...some }, files)
 }
 
 test('the page is revalidated on every load, and its assets are cached', () => {
@@ -51,7 +51,7 @@ test('other paths are not handled', () => {
 
 test('a checkout that was never built says what to do', () => {
   const request = { method: 'GET', path: '/', query: '', headers: {}, body: '', remoteHost: '::1' }
-  const answer = answerConsole(request, new Map())
+  const answer = serveConsoleFile(request, new Map())
   assert.equal(answer?.status, 404)
   assert.match(String(answer?.body), /npm run build/)
 })

@@ -32,7 +32,7 @@ function securityOf(scheme: string, nodes: readonly string[]): Readonly<Record<s
 }
 
 /** Returns undefined if the path is not a console file. */
-export function answerConsole(
+export function serveConsoleFile(
   { method, path, headers, encrypted }: HttpRequest,
   files: ConsoleFiles,
   nodes: readonly string[] = [],

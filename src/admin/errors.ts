@@ -99,18 +99,18 @@ export class ApiError extends Error {
 
 /** `hint` is appended to the message. */
 export function errorResponse({ status, code, message, more, headers }: ApiError, hint = ''): HttpResponse {
-  return { ...errorAnswer(status, code, `${message}${hint}`, more), headers }
+  return { ...jsonErrorResponse(status, code, `${message}${hint}`, more), headers }
 }
 
-export function errorAnswer(
+export function jsonErrorResponse(
   status: number,
   code: ApiErrorCode,
   message: string,
   more: Readonly<Record<string, unknown>> = {},
 ): HttpResponse {
-  return jsonAnswer(status, { error: { code, message, ...more } })
+  return httpJsonResponse(status, { error: { code, message, ...more } })
 }
 
-export function jsonAnswer(status: number, value: unknown): HttpResponse {
+export function httpJsonResponse(status: number, value: unknown): HttpResponse {
   return { status, contentType: 'application/json', body: `${JSON.stringify(value)}\n` }
 }

@@ -7,13 +7,15 @@ import { createLogger } from '../env/node/logger.ts'
 import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import type { Readiness } from './cluster-admin.ts'
-import { answerHealth } from './health.ts'
+import { serveHealthCheck } from './health.ts'
 import { httpApi } from './http-api.ts'
-import { callersWith } from './testing/callers-with.ts'
+import { testAuthenticator } from './testing/callers-with.ts'
 
 test('livez reports that the process runs, and readyz that the node can serve', () => {
   const answer = (path: string, reason?: string, method = 'GET') =>
-    answerHealth({ method, path, query: '' }, () => (reason === undefined ? { ready: true } : { ready: false, reason }))
+    serveHealthCheck({ method, path, query: '' }, () =>
+      reason === undefined ? { ready: true } : { ready: false, reason },
+    )
   const ask = (path: string, reason?: string, method?: string) => answer(path, reason, method)?.status
   assert.equal(ask('/livez'), 200)
   assert.equal(ask('/livez', 'starting'), 200)
@@ -26,7 +28,7 @@ test('livez reports that the process runs, and readyz that the node can serve', 
 
 test('readyz?in-sync waits for the replicas too', () => {
   const ask = (query: string) =>
-    answerHealth({ method: 'GET', path: '/readyz', query }, ({ inSync }) =>
+    serveHealthCheck({ method: 'GET', path: '/readyz', query }, ({ inSync }) =>
       inSync ? { ready: false, reason: 'orders-3 is not in sync' } : { ready: true },
     )
   assert.equal(ask('in-sync')?.body, 'not ready: orders-3 is not in sync\n')
@@ -48,7 +50,7 @@ test('the HTTP listener responds, releases its port, and reports a port that is 
     readiness: () => state,
     here: () => undefined,
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith(),
+    callers: testAuthenticator(),
     metrics: () => assert.fail('not asked for'),
     log: createLogger({ write: assert.fail }),
   })
@@ -76,7 +78,7 @@ test('at the connection limit, only health checks are served', async () => {
     readiness: () => ({ ready: true }),
     here: () => assert.fail('not asked for'),
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith(),
+    callers: testAuthenticator(),
     metrics: () => assert.fail('not asked for'),
     log: createLogger({ write: (line) => assert.fail(line) }),
   })

@@ -5,15 +5,15 @@
 import type { HttpRequest, TextResponse } from '../env/http.ts'
 import type { Readiness } from './cluster-admin.ts'
 
-export interface ReadyWhen {
+export interface ReadinessCriteria {
   /** If true, the node is not ready until all its replicas have been in sync once. */
   readonly inSync: boolean
 }
 
 /** Returns undefined if the path is not a health endpoint. */
-export function answerHealth(
+export function serveHealthCheck(
   { method, path, query }: Pick<HttpRequest, 'method' | 'path' | 'query'>,
-  readiness: (when: ReadyWhen) => Readiness,
+  readiness: (when: ReadinessCriteria) => Readiness,
 ): TextResponse | undefined {
   if (path !== '/livez' && path !== '/readyz') return undefined
   if (method !== 'GET' && method !== 'HEAD') {

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { createLogger } from '../env/node/logger.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import { httpApi } from './http-api.ts'
-import { callersWith } from './testing/callers-with.ts'
+import { testAuthenticator } from './testing/callers-with.ts'
 
 test('a failure to load the API fails the request, not the process', async (t) => {
   const hooks = registerHooks({
@@ -22,7 +22,7 @@ test('a failure to load the API fails the request, not the process', async (t) =
     readiness: () => ({ ready: true }),
     here: () => Promise.reject(new Error('no such module')),
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith(),
+    callers: testAuthenticator(),
     metrics: () => assert.fail('not asked for'),
     log: createLogger({ write: (line) => lines.push(line) }),
   })

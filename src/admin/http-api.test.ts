@@ -10,10 +10,10 @@ import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import type { ClusterAdmin } from './cluster-admin.ts'
 import { httpApi } from './http-api.ts'
-import { type Guard, refuse } from './request-guard.ts'
+import { type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
-import { hereWith } from './testing/here-with.ts'
-import { callersWith } from './testing/callers-with.ts'
+import { testApiContext } from './testing/here-with.ts'
+import { testAuthenticator } from './testing/callers-with.ts'
 
 let cluster: FakeCluster
 let admin: ClusterAdmin | undefined
@@ -24,9 +24,9 @@ before(async () => {
   const api = httpApi({
     authorizer: ALLOWS_ALL,
     readiness: () => (admin === undefined ? { ready: false, reason: 'waiting for node 2' } : { ready: true }),
-    here: () => (admin === undefined ? undefined : hereWith(admin)),
+    here: () => (admin === undefined ? undefined : testApiContext(admin)),
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith(),
+    callers: testAuthenticator(),
     metrics: () => assert.fail('not asked for'),
     log: createLogger({ write: (line) => logged.push(line) }),
   })
@@ -229,9 +229,9 @@ describe('changes', () => {
 })
 
 describe('callers', () => {
-  const guard: Guard = { access: 'loopback', names: new Set(['node1.example']) }
+  const guard: RequestGuardOptions = { access: 'loopback', names: new Set(['node1.example']) }
   const from = (some: Partial<HttpRequest>, to = guard) =>
-    refuse(
+    checkRequestGuard(
       {
         method: 'GET',
         path: '/api/v1/cluster',

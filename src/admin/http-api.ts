@@ -5,29 +5,29 @@ import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpRespo
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
-import { allowsOnCluster, type Requester, type Authorizer, quietly } from '../security/authorizer.ts'
+import { allowsOnCluster, type Requester, type Authorizer, withoutDenialLogging } from '../security/authorizer.ts'
 import { ANONYMOUS } from '../security/principal.ts'
 import { AclOperation } from '../security/rights.ts'
 import type { Router } from './api/router.ts'
-import type { Here } from './api/here.ts'
+import type { ApiContext } from './api/here.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { seriesFilter } from './api/visible.ts'
 import { API_PATH, CONSOLE_HEADER, REGISTRY_PATH, SESSION_PATH } from './api-path.ts'
-import type { Callers, KnownCaller } from './callers/callers.ts'
-import { HTTP_LISTENER, viaOf } from './callers/shown.ts'
-import { CallerVisit } from './callers/visit.ts'
+import type { HttpAuthenticator, IdentifiedCaller } from './callers/callers.ts'
+import { HTTP_LISTENER, requestSourceOf } from './callers/shown.ts'
+import { RequestIdentity } from './callers/visit.ts'
 import type { Readiness } from './cluster-admin.ts'
-import { answerConsole, type ConsoleFiles } from './console-files.ts'
-import { errorResponse, ApiError, errorAnswer } from './errors.ts'
-import { answerHealth, type ReadyWhen } from './health.ts'
+import { serveConsoleFile, type ConsoleFiles } from './console-files.ts'
+import { errorResponse, ApiError, jsonErrorResponse } from './errors.ts'
+import { serveHealthCheck, type ReadinessCriteria } from './health.ts'
 import { METRICS_PATH } from './metrics-page.ts'
-import { answerRegistryHttp, asRegistryResponse } from './registry-http.ts'
-import { encryptedConsole, type Guard, refuse } from './request-guard.ts'
+import { serveRegistryRequest, asRegistryResponse } from './registry-http.ts'
+import { httpsConsoleUrl, type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 
 export interface HttpApi {
-  readonly readiness: (when?: ReadyWhen) => Readiness
+  readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Returns undefined until the node has loaded the cluster metadata. */
-  readonly here: () => Promise<Here> | undefined
+  readonly here: () => Promise<ApiContext> | undefined
   /** Returns undefined while the node is not serving. */
   readonly registry?: () => Pick<RegistryService, 'answer'> | undefined
   /** Handles requests for METRICS_PATH. */
@@ -36,8 +36,8 @@ export interface HttpApi {
   readonly files?: () => Promise<ConsoleFiles>
   /** The HTTP `host:port` of every node that this node knows. */
   readonly nodes?: () => readonly string[]
-  readonly guard: Guard
-  readonly callers: Callers
+  readonly guard: RequestGuardOptions
+  readonly callers: HttpAuthenticator
   /** If true, plain HTTP serves only health checks and directs callers to HTTPS. */
   readonly httpsOnly?: boolean
   /** If true, reading metrics requires Describe on the cluster. */
@@ -75,17 +75,17 @@ export const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH 
  * balancer's.
  */
 export function registryPortApi(api: HttpApi): AnswerHttp {
-  const guard: Guard = { ...api.guard, access: 'all', anyName: true }
+  const guard: RequestGuardOptions = { ...api.guard, access: 'all', anyName: true }
   return (request) => answerRegistry(request, api, guard)
 }
 
-async function answerRegistry(request: HttpRequest, api: HttpApi, guard: Guard): Promise<HttpResponse> {
+async function answerRegistry(request: HttpRequest, api: HttpApi, guard: RequestGuardOptions): Promise<HttpResponse> {
   try {
     if (request.crowded) throw tooManyConnections()
     if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
-    const authenticate = async () => requesterOf(request, await known(request, api))
+    const authenticate = async () => requesterOf(request, await authenticateCaller(request, api))
     const parts = { registry: api.registry?.(), quotas: api.quotas?.(), guard, authenticate }
-    return await answerRegistryHttp(request, parts)
+    return await serveRegistryRequest(request, parts)
   } catch (error) {
     return asRegistryResponse(asApiError(error, request, api))
   }
@@ -99,27 +99,27 @@ function asApiError(error: unknown, { method, path }: HttpRequest, { log }: Http
 }
 
 async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<Router>): Promise<HttpResponse> {
-  const health = answerHealth(request, api.readiness)
+  const health = serveHealthCheck(request, api.readiness)
   if (health !== undefined) return health
   if (request.crowded) throw tooManyConnections()
-  if (api.httpsOnly === true && request.encrypted !== true) return askedForPlain(request)
+  if (api.httpsOnly === true && request.encrypted !== true) return redirectToHttps(request)
   const { path } = request
   if (path === METRICS_PATH) return answerMetrics(request, api)
   if (!path.startsWith(`${API_PATH}/`)) {
-    return (api.files && answerConsole(request, await api.files(), api.nodes?.())) ?? notFound
+    return (api.files && serveConsoleFile(request, await api.files(), api.nodes?.())) ?? notFound
   }
-  const refusal = refuse(request, api.guard)
-  if (refusal !== undefined) return errorAnswer(refusal.status, refusal.code, refusal.message)
-  const caller = await known(request, api, path === SESSION_PATH)
+  const refusal = checkRequestGuard(request, api.guard)
+  if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
+  const caller = await authenticateCaller(request, api, path === SESSION_PATH)
   const here = api.here()
   if (here === undefined) {
     const readiness = api.readiness()
     const why = readiness.ready ? '' : `: ${readiness.reason}`
-    return errorAnswer(503, 'NOT_READY', `the node does not know its cluster yet${why}`)
+    return jsonErrorResponse(503, 'NOT_READY', `the node does not know its cluster yet${why}`)
   }
   // Await both together. If one rejected while the other was awaited, the unhandled rejection would end the process.
   const [route, where] = await Promise.all([router(), here])
-  const visit = new CallerVisit(api.callers, request, caller)
+  const visit = new RequestIdentity(api.callers, request, caller)
   return route(request, where, {
     requester: requesterOf(request, caller),
     authorizer: api.authorizer,
@@ -129,18 +129,18 @@ async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<
 }
 
 /** Throws ApiError if the credentials are wrong, or missing where they are required. */
-async function known(request: HttpRequest, api: HttpApi, isOptional = false): Promise<KnownCaller> {
+async function authenticateCaller(request: HttpRequest, api: HttpApi, isOptional = false): Promise<IdentifiedCaller> {
   try {
     const caller = await api.callers.identify(request)
     if (caller.principal !== undefined || isOptional) return caller
-    throw new ApiError('UNAUTHORIZED', `authentication is required: ${waysIn(api.callers)}`)
+    throw new ApiError('UNAUTHORIZED', `authentication is required: ${authenticationHint(api.callers)}`)
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 401) throw error
     throw unauthorized(request, api, error.message)
   }
 }
 
-function waysIn({ ways }: Callers): string {
+function authenticationHint({ ways }: HttpAuthenticator): string {
   const words = {
     token: 'send the token of http.token.file as Authorization: Bearer TOKEN',
     password: 'send the name and the password of a user as Authorization: Basic',
@@ -156,12 +156,12 @@ function unauthorized({ headers }: HttpRequest, { callers }: HttpApi, message: s
   return new ApiError('UNAUTHORIZED', message, { headers: { 'www-authenticate': challenge } })
 }
 
-function requesterOf(request: HttpRequest, { principal = ANONYMOUS }: KnownCaller): Requester {
-  return { principal, clientHost: request.remoteHost, listener: HTTP_LISTENER, via: viaOf(request) }
+function requesterOf(request: HttpRequest, { principal = ANONYMOUS }: IdentifiedCaller): Requester {
+  return { principal, clientHost: request.remoteHost, listener: HTTP_LISTENER, via: requestSourceOf(request) }
 }
 
 async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpResponse> {
-  const caller = api.guardsMetrics === true ? await known(request, api) : undefined
+  const caller = api.guardsMetrics === true ? await authenticateCaller(request, api) : undefined
   const meter = new QuotaMeter(api.quotas?.(), caller?.principal ?? ANONYMOUS, 'request')
   await meter.admit(request.body)
   if (caller === undefined) return meter.charged(api.metrics(request))
@@ -170,14 +170,14 @@ async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpRe
     const message = 'reading /metrics requires the Describe ACL on the cluster'
     throw new ApiError('CLUSTER_AUTHORIZATION_FAILED', message)
   }
-  const quiet = quietly(api.authorizer)
+  const quiet = withoutDenialLogging(api.authorizer)
   const shows = seriesFilter((...question) => quiet.allows(requester, ...question))
   return meter.charged(api.metrics(request, shows))
 }
 
 /** Redirects browsers to HTTPS. Programs get an error instead, or they would keep sending credentials in plain text first. */
-function askedForPlain(request: HttpRequest): HttpResponse {
-  const location = request.path === '/' ? encryptedConsole(request) : undefined
+function redirectToHttps(request: HttpRequest): HttpResponse {
+  const location = request.path === '/' ? httpsConsoleUrl(request) : undefined
   if (location === undefined) throw httpsRequired()
   return { status: 307, contentType: 'text/plain', body: '', headers: { location } }
 }
@@ -213,7 +213,7 @@ const tooManyConnections = (): ApiError =>
     `${HTTP_CONNECTIONS_MAX} connections to this port are open; close some, or ask another node`,
   )
 
-const notFound = errorAnswer(
+const notFound = jsonErrorResponse(
   404,
   'NOT_FOUND',
   `not found; the valid paths are /livez, /readyz, ${METRICS_PATH}, ${API_PATH} and ${REGISTRY_PATH}`,

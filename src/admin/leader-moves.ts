@@ -10,7 +10,7 @@ import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Leader, LogHost } from '../replicated-log/replicated-log.ts'
-import { MOVES_ALONE, type LeaderMoves } from './node-cluster-admin.ts'
+import { SINGLE_NODE_LEADER_MOVES, type LeaderMoves } from './node-cluster-admin.ts'
 
 /** How long to wait for this node to learn of the new leader. */
 const HEARD_MS_MAX = 1_000
@@ -43,14 +43,14 @@ export class ClusterLeaderMoves implements LeaderMoves {
     }
     if (wanted === leader.nodeId) return done(leader)
     const voters = nodeIdsOf(membershipOf(partition).voters)
-    if (voters.length === 1) return MOVES_ALONE.transfer(topic, partition, wanted)
+    if (voters.length === 1) return SINGLE_NODE_LEADER_MOVES.transfer(topic, partition, wanted)
     const to = wanted === undefined ? this.#choose(id, voters, leader) : asNodeId(wanted)
     if (to === undefined) {
       return failed('TARGET_UNFIT', `no other replica of ${name} is up and in sync`)
     }
     switch (await host.transferLeadership(id, to)) {
       case 'done':
-        return done(await this.#heard(id, { nodeId: to, epoch: leader.epoch }))
+        return done(await this.#waitForNewLeader(id, { nodeId: to, epoch: leader.epoch }))
       case 'target-unfit':
         return failed(
           'TARGET_UNFIT',
@@ -94,7 +94,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
   }
 
   /** Waits until this node learns of the new leader. Returns `guess` on timeout. */
-  async #heard(id: LogId, guess: Leader): Promise<Leader> {
+  async #waitForNewLeader(id: LogId, guess: Leader): Promise<Leader> {
     const { env, host } = this.#parts
     const loop = new RetryLoop(env, { delay: HEARD_RETRY_MS, timeoutMs: HEARD_MS_MAX })
     do {

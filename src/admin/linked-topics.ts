@@ -1,6 +1,11 @@
 // The status of linked topics, from this node's metadata, for the HTTP API and the metrics.
 
-import { currentProblems, PROBLEM_KINDS, SEVERITIES, type SourceProblem } from '../base/link-report.ts'
+import {
+  currentLinkProblems,
+  LINK_PROBLEM_KINDS,
+  LINK_PROBLEM_SEVERITIES,
+  type SourceLinkProblem,
+} from '../base/link-report.ts'
 import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -25,9 +30,9 @@ export class LinkedTopics {
   }
 
   /** What the link processes could not copy. */
-  problems(): SourceProblem[] {
+  problems(): SourceLinkProblem[] {
     const { links, linkReports } = this.#metadata.image
-    return currentProblems(linkReports.values(), links.values(), this.#clock.nowMs())
+    return currentLinkProblems(linkReports.values(), links.values(), this.#clock.nowMs())
   }
 
   hasReport(sourceClusterId: string): boolean {
@@ -79,8 +84,8 @@ export function declareLinkedTopicMetrics(metrics: Metrics, topics: LinkedTopics
     },
     () => {
       const problems = isController() ? topics.problems() : []
-      return PROBLEM_KINDS.flatMap((kind) =>
-        SEVERITIES.flatMap((severity) => {
+      return LINK_PROBLEM_KINDS.flatMap((kind) =>
+        LINK_PROBLEM_SEVERITIES.flatMap((severity) => {
           const own = problems.filter((one) => one.kind === kind && one.severity === severity)
           const value = own.reduce((sum, { count }) => sum + Math.max(1, count), 0)
           return value === 0 ? [] : [{ labels: [kind, severity], value }]

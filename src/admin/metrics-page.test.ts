@@ -9,7 +9,7 @@ import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import { httpApi } from './http-api.ts'
 import { metricsPage } from './metrics-page.ts'
-import { callersWith } from './testing/callers-with.ts'
+import { testAuthenticator } from './testing/callers-with.ts'
 
 const PARTITIONS = 10_000
 
@@ -34,7 +34,7 @@ test('responds to any caller before the node is ready, and yields to the event l
     readiness: () => ({ ready: false, reason: 'it is loading its data' }),
     here: () => undefined,
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith(),
+    callers: testAuthenticator(),
     metrics: metricsPage(metrics, { timers: counting, log }),
     log,
   })

@@ -3,7 +3,7 @@
 
 import { stackOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
-import { type SeriesFilter, TEXT_FORMAT_TYPE, textFormat } from '../base/metrics/text-format.ts'
+import { type SeriesFilter, PROMETHEUS_CONTENT_TYPE, renderPrometheusText } from '../base/metrics/text-format.ts'
 import type { Env } from '../env/env.ts'
 import type { HttpRequest, HttpResponse } from '../env/http.ts'
 import { mergePages, type ShardMetrics, shardPage } from './metrics/shard-metrics.ts'
@@ -23,14 +23,14 @@ export function metricsPage(
   const render = async (shows: SeriesFilter | undefined): Promise<Iterable<string>> => {
     if (shard === undefined) {
       await metrics.refresh()
-      return textFormat(metrics, TURN_CHARACTERS, shows)
+      return renderPrometheusText(metrics, TURN_CHARACTERS, shows)
     }
     const pages = await Promise.all([shardPage(metrics, shard.index, env.timers), shard.pagesOfOthers()])
     return mergePages(pages.flat(), shows)
   }
   return ({ method }, shows) => {
     if (method === 'GET' || method === 'HEAD') {
-      return { status: 200, contentType: TEXT_FORMAT_TYPE, body: pieces(() => render(shows), env) }
+      return { status: 200, contentType: PROMETHEUS_CONTENT_TYPE, body: pieces(() => render(shows), env) }
     }
     return {
       status: 405,

@@ -1,5 +1,5 @@
 // Implements ClusterAdmin from the node's metadata, its view of leaders and its replicas. Peer status and leadership changes are
-// injected (`PeerFacts`, `LeaderMoves`).
+// injected (`PeerNodeStatus`, `LeaderMoves`).
 
 import type {
   SuspectsView,
@@ -17,14 +17,14 @@ import type {
   UpgradeDone,
 } from './cluster-admin.ts'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { minInSyncOf } from '../base/config/topic-configs.ts'
+import { effectiveMinIsr } from '../base/config/topic-configs.ts'
 import { hostPort } from '../base/hosts.ts'
 import type { ClusterView } from '../broker/cluster-view.ts'
 import type { Partitions } from '../broker/partitions.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { backupImage } from '../controller/metadata/backup-image.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
-import type { BuildOf } from '../controller/levels.ts'
+import type { NodeBuildLookup } from '../controller/levels.ts'
 import {
   type BrokerImage,
   levelOf,
@@ -42,7 +42,7 @@ import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 import { upgradeCluster } from './upgrade.ts'
 
 /** What this node knows about a peer, in addition to the peer's registration. */
-export type PeerFacts = Pick<
+export type PeerNodeStatus = Pick<
   NodeView,
   'up' | 'bootId' | 'version' | 'draining' | 'encrypted' | 'trouble' | 'raft' | 'http'
 >
@@ -61,10 +61,10 @@ export interface ClusterAdminParts {
   readonly cluster: ClusterView
   readonly partitions: Partitions
   readonly controllerEpoch: () => number
-  readonly facts: (nodeId: NodeId) => PeerFacts
+  readonly facts: (nodeId: NodeId) => PeerNodeStatus
   readonly moves: LeaderMoves
   readonly suspects: () => SuspectsView | undefined
-  readonly buildOf: BuildOf
+  readonly buildOf: NodeBuildLookup
   /** During a membership change, includes the voters of both configurations. */
   readonly metadataVoters: () => readonly NodeId[]
   readonly scaling: ScalingAdmin
@@ -150,7 +150,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     for (let index = from; index < topic.partitions.length; index++) {
       const partition = topic.partitions[index]!
       const voters = partition.membership?.voters ?? partition.replicas
-      yield this.#viewOf(topic, partition, minInSyncOf(config, voters.length))
+      yield this.#viewOf(topic, partition, effectiveMinIsr(config, voters.length))
     }
   }
 
@@ -265,7 +265,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
 }
 
 /** The LeaderMoves for a single node or replica, which rejects every transfer and drain. */
-export const MOVES_ALONE: LeaderMoves = {
+export const SINGLE_NODE_LEADER_MOVES: LeaderMoves = {
   transfer: (topic, partition) =>
     failed(
       'TARGET_UNFIT',

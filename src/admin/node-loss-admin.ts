@@ -12,18 +12,23 @@ import type {
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '../controller/metadata/metadata-image.ts'
-import { type GroupMembership, holdersOf, membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
+import {
+  type GroupMembership,
+  replicaHoldersOf,
+  membershipOf,
+  nodeIdsOf,
+} from '../controller/reassignment/membership.ts'
 import type { Logger } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
 import {
   type AcceptedLoss,
-  type Groups,
-  judgementOf,
+  type LossCandidateGroups,
+  lossJudgementOf,
   type LossAcceptance,
 } from '../replication/loss/loss-acceptance.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Judgement, KnownVoters } from '../replication/loss/loss-verdicts.ts'
+import type { LossJudgement, KnownVoters } from '../replication/loss/loss-verdicts.ts'
 
 export interface LossAdminOptions {
   readonly log: Logger
@@ -76,7 +81,7 @@ class NodeLossAdmin implements LossAdmin {
     const asked = votersOf(leaderless)
     const { newDisks, groups } = await this.#options.losses.look(asked)
     const partitions = [...groups].flatMap(([id, states]) => {
-      const judgement = judgementOf(asked, id, states)
+      const judgement = lossJudgementOf(asked, id, states)
       return judgement.verdict.kind === 'led' ? [] : [rowOf(leaderless.get(id)!, judgement)]
     })
     return { newDisks, partitions }
@@ -160,16 +165,16 @@ function knownOf(membership: GroupMembership): KnownVoters {
   return {
     initial: nodeIdsOf(initial),
     recorded: epoch === undefined ? undefined : { epoch, voters },
-    holders: nodeIdsOf(holdersOf(membership)),
+    holders: nodeIdsOf(replicaHoldersOf(membership)),
   }
 }
 
 const nameOf = ({ topic, partition }: PartitionName): string => `${topic}-${partition}`
 
-const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): Groups =>
+const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): LossCandidateGroups =>
   new Map([...groups].map(([id, { voters }]) => [id, voters]))
 
-function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: Judgement): LeaderlessPartition {
+function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: LossJudgement): LeaderlessPartition {
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
     node,

@@ -6,12 +6,12 @@ import { registryErrorResponse } from '../schema-registry/rest/responses.ts'
 import type { Requester } from '../security/authorizer.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { ApiError } from './errors.ts'
-import { type Guard, refuse } from './request-guard.ts'
+import { type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 
 export interface RegistryHttp {
   /** Undefined while the node is not serving. */
   readonly registry: Pick<RegistryService, 'answer'> | undefined
-  readonly guard: Guard
+  readonly guard: RequestGuardOptions
   readonly quotas: NodeQuotas | undefined
   /** Throws ApiError. */
   readonly authenticate: () => Promise<Requester>
@@ -21,11 +21,11 @@ export interface RegistryHttp {
 const MEDIA_TYPES = /^application\/(vnd\.schemaregistry(\.v1)?\+json|json|octet-stream)(\s*;|$)/i
 
 /** `request.path` is relative to the registry's base URL. Throws ApiError. */
-export async function answerRegistryHttp(
+export async function serveRegistryRequest(
   request: HttpRequest,
   { registry, guard, quotas, authenticate }: RegistryHttp,
 ): Promise<HttpResponse> {
-  const refusal = refuse(request, { ...guard, mediaTypes: MEDIA_TYPES })
+  const refusal = checkRequestGuard(request, { ...guard, mediaTypes: MEDIA_TYPES })
   if (refusal !== undefined) throw new ApiError(refusal.code, refusal.message)
   const requester = await authenticate()
   if (registry === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')

@@ -4,7 +4,7 @@
 import { isLoopback } from '../base/hosts.ts'
 import type { HttpRequest } from '../env/http.ts'
 
-export interface Guard {
+export interface RequestGuardOptions {
   /** `loopback`: callers on this machine only. */
   readonly access: 'loopback' | 'all'
   /** This node's host names, in lower case. localhost and IP addresses are always accepted. */
@@ -17,14 +17,14 @@ export interface Guard {
   readonly mediaTypes?: RegExp
 }
 
-export interface Refusal {
+export interface GuardRejection {
   readonly status: 400 | 403 | 415
   readonly code: 'FORBIDDEN' | 'BAD_REQUEST' | 'UNSUPPORTED_MEDIA_TYPE'
   readonly message: string
 }
 
 /** Returns the reason to reject the request, or undefined if it is allowed. */
-export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined {
+export function checkRequestGuard(request: HttpRequest, guard: RequestGuardOptions): GuardRejection | undefined {
   const { headers, method, remoteHost, encrypted = false } = request
   if (guard.access === 'loopback' && !isLoopback(remoteHost)) {
     return forbidden('the API accepts only callers on the same machine; set http.api=all to accept remote callers')
@@ -56,12 +56,12 @@ export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined 
 
 const OTHER_SITE = 'cross-site requests are not allowed'
 
-function forbidden(message: string): Refusal {
+function forbidden(message: string): GuardRejection {
   return { status: 403, code: 'FORBIDDEN', message }
 }
 
 /** Returns the console's HTTPS URL, or undefined if the request has no valid Host header. */
-export function encryptedConsole({ headers }: HttpRequest): string | undefined {
+export function httpsConsoleUrl({ headers }: HttpRequest): string | undefined {
   const { host = '' } = headers
   return hostName(host) === undefined ? undefined : `https://${host}/`
 }

@@ -3,13 +3,13 @@
 import type { AdminErrorCode, AdminResult, UpgradeDone } from './cluster-admin.ts'
 import { LEVEL_FEATURE } from '../base/format-level.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { type BuildOf, levelObstacle, nextLevel, UpgradeType } from '../controller/levels.ts'
+import { type NodeBuildLookup, levelObstacle, nextLevel, UpgradeType } from '../controller/levels.ts'
 import { levelOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
 export async function upgradeCluster(
   controller: MetadataView,
-  buildOf: BuildOf,
+  buildOf: NodeBuildLookup,
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<AdminResult<UpgradeDone>> {
   const { image, knownLevels } = controller

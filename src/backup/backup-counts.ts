@@ -2,14 +2,14 @@
 
 import type { Counter, Metrics } from '../base/metrics/registry.ts'
 
-export interface BackupCounts {
+export interface BackupCounters {
   readonly chunks: Counter
   readonly recordBytes: Counter
   readonly missed: Counter
   readonly storeFailures: Counter
 }
 
-export function backupCounts(metrics: Metrics): BackupCounts {
+export function registerBackupCounters(metrics: Metrics): BackupCounters {
   return {
     chunks: metrics.counter({ name: 'chronik_backup_chunks_total', help: 'Objects written to the backup' }),
     recordBytes: metrics.counter({

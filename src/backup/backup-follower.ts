@@ -1,13 +1,13 @@
 // Reads all partitions of a cluster for a backup.
 
-import { placeKey } from '../client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import type { BackupProblem } from './backup-problems.ts'
-import type { TakenPiece } from './chunk-draft.ts'
+import type { FetchedPiece } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import { type ReaderHost, UnreadablePartition } from './node-reader.ts'
-import type { Positions } from './positions.ts'
+import { type NodeReaderHost, UnreadablePartition } from './node-reader.ts'
+import type { BackupPositions } from './positions.ts'
 
 /**
  * A broker with thousands of partitions scans all of them on every fetch, so the backup fetches about once a second, and more often
@@ -30,11 +30,11 @@ interface FollowedTopic {
 }
 
 interface BackupFollowerOptions extends Pick<
-  ReaderHost<FollowedPartition>,
+  NodeReaderHost<FollowedPartition>,
   'cluster' | 'fetchTimeoutMs' | 'room' | 'failed'
 > {
   readonly log: Logger
-  take(piece: TakenPiece): void
+  take(piece: FetchedPiece): void
 }
 
 export class BackupFollower {
@@ -59,13 +59,13 @@ export class BackupFollower {
         if (piece !== undefined) options.take(piece)
       },
       outOfRange: (partition, { logStart }) => {
-        if (!partition.goOnAt(logStart)) this.#copyAgain(partition, logStart)
+        if (!partition.skipToLogStart(logStart)) this.#copyAgain(partition, logStart)
         return true
       },
       unauthorized: (topic) => void this.#deniedMs.set(topic, this.#clock.monotonicMs()),
       failed: (error) => {
         if (!(error instanceof UnreadablePartition)) return options.failed(error)
-        const partition = this.#follower.partitions.get(placeKey(error.partition))
+        const partition = this.#follower.partitions.get(fetchPositionKey(error.partition))
         if (partition !== undefined) partition.waitingFor = error.message
       },
     })
@@ -75,12 +75,12 @@ export class BackupFollower {
    * Replaces the set of topics. A new partition starts at its entry in `positions`, or else at its log start offset. At `sinceMs`
    * (monotonic) the new partitions did not exist or were not followed.
    */
-  follow(topics: Iterable<FollowedTopic>, positions: Positions, sinceMs: number): void {
+  follow(topics: Iterable<FollowedTopic>, positions: BackupPositions, sinceMs: number): void {
     const unwanted = new Map(this.#follower.partitions)
     for (const { name: topic, id: topicId, partitions } of topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const of = { topic, topicId, partition }
-        if (unwanted.delete(placeKey(of))) continue
+        if (unwanted.delete(fetchPositionKey(of))) continue
         const added = new FollowedPartition(of, positions.of(topicId, partition), sinceMs)
         this.#addedMs.set(added, this.#clock.monotonicMs())
         this.#follower.add(added)
@@ -103,7 +103,7 @@ export class BackupFollower {
   get readableUpToMs(): number {
     let upToMs = Infinity
     for (const partition of this.#follower.partitions.values()) {
-      if (this.#refusalOf(partition) === undefined) upToMs = Math.min(upToMs, partition.upToMs)
+      if (this.#persistentProblemOf(partition) === undefined) upToMs = Math.min(upToMs, partition.upToMs)
     }
     return upToMs
   }
@@ -112,7 +112,7 @@ export class BackupFollower {
   get problems(): readonly BackupProblem[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#follower.partitions.values()].flatMap((partition): BackupProblem[] => {
-      const refusal = this.#refusalOf(partition)
+      const refusal = this.#persistentProblemOf(partition)
       if (refusal !== undefined) return [{ text: refusal, isLasting: true }]
       const staleMs = nowMs - (partition.fetchedMs ?? this.#addedMs.get(partition)!)
       if (staleMs < STALE_MS) return []
@@ -129,13 +129,13 @@ export class BackupFollower {
     this.#follower.close()
   }
 
-  #refusalOf({ topic, fetchedMs = -Infinity, waitingFor }: FollowedPartition): string | undefined {
+  #persistentProblemOf({ topic, fetchedMs = -Infinity, waitingFor }: FollowedPartition): string | undefined {
     if ((this.#deniedMs.get(topic) ?? -Infinity) <= fetchedMs) return waitingFor
     return `the backup is not authorized to read topic ${topic}: give its user the Read ACL on all topics`
   }
 
   #copyAgain(partition: FollowedPartition, logStart: number): void {
-    partition.beginAnew(logStart)
+    partition.restartAt(logStart)
     this.#log.warn(
       'the cluster lost records that are in the backup; copying the partition again. To recover the ' +
         'lost records, run "chronik restore --at" with a time before the loss',

@@ -3,16 +3,16 @@
 
 import { messageOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
-import { backupCounts } from './backup-counts.ts'
+import { registerBackupCounters } from './backup-counts.ts'
 import type { BackupProblem } from './backup-problems.ts'
-import { type BaseOptions, BaseRun } from './base-run.ts'
-import { conditionOf, listBases } from './bases.ts'
-import { beganMsOf, newBase } from './names.ts'
+import { type BackupBaseOptions, BackupBaseRun } from './base-run.ts'
+import { backupBaseStatus, listBases } from './bases.ts'
+import { baseStartMsOf, newBaseFolder } from './names.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Pruner } from './pruner.ts'
 import { Condition } from '../env/condition.ts'
 
-export interface BackupOptions extends Omit<BaseOptions, 'counts'> {
+export interface BackupOptions extends Omit<BackupBaseOptions, 'counts'> {
   /** Starts a new base even if one exists. */
   readonly isNewBase: boolean
   /** A new base is started when the current one reaches this age. */
@@ -22,31 +22,31 @@ export interface BackupOptions extends Omit<BaseOptions, 'counts'> {
   readonly metrics: Metrics
 }
 
-interface Running {
-  readonly base: BaseRun
+interface RunningBase {
+  readonly base: BackupBaseRun
   readonly beganMs: number
   readonly over: Promise<void>
   isOver: boolean
 }
 
-const LOOK_MS = 60_000
+const RENEW_CHECK_INTERVAL_MS = 60_000
 /** Applies to one-shot runs, which must end because a scheduled job reports trouble only by its exit code. */
 const FETCH_TIMEOUT_MS = 15 * 60_000
 
 export class BackupRun {
   readonly #options: BackupOptions
-  readonly #baseOptions: BaseOptions
+  readonly #baseOptions: BackupBaseOptions
   readonly #changed = new Condition()
   readonly #retrier: StoreRetrier
   /** The current base, followed by its successor while that one is incomplete. */
-  #bases: BaseRun[] = []
+  #bases: BackupBaseRun[] = []
   #isEnding = false
   #heldBases = 0
 
   constructor(options: BackupOptions) {
     this.#options = options
     const { metrics, env } = options
-    const counts = backupCounts(metrics)
+    const counts = registerBackupCounters(metrics)
     this.#baseOptions = { ...options, counts }
     this.#retrier = new StoreRetrier(env, () => counts.storeFailures.add())
     const behind = {
@@ -90,7 +90,7 @@ export class BackupRun {
     const startedMs = env.clock.nowMs()
     // Not retried: a store that is unusable at startup must be reported to the operator.
     const bases = await listBases(store, name)
-    const latest = await this.#retrier.persist(() => this.#toContinue(bases.at(-1)))
+    const latest = await this.#retrier.persist(() => this.#baseToContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
     // Opening the base has already started its readers, so they must be stopped.
@@ -101,20 +101,20 @@ export class BackupRun {
   }
 
   /** Returns the base that a one-shot run appends to, or undefined if a new one is due. */
-  async #toContinue(newest: string | undefined): Promise<string | undefined> {
+  async #baseToContinue(newest: string | undefined): Promise<string | undefined> {
     if (newest === undefined) return undefined
     const { env, store, isNewBase, renewMs } = this.#options
     const nowMs = env.clock.nowMs()
-    const isDue = isNewBase || nowMs - (beganMsOf(newest) ?? nowMs) >= renewMs
+    const isDue = isNewBase || nowMs - (baseStartMsOf(newest) ?? nowMs) >= renewMs
     // Always resume an incomplete base, or a job whose time limit is shorter than a full copy would never finish one.
-    return !isDue || (await conditionOf(store, newest)) === 'begun' ? newest : undefined
+    return !isDue || (await backupBaseStatus(store, newest)) === 'begun' ? newest : undefined
   }
 
   /** Runs until `end` is called. */
   async continuously(): Promise<void> {
     // Not retried: a store that is unusable at startup must be reported to the operator.
     const bases = await listBases(this.#options.store, this.#options.name)
-    const known = await this.#retrier.persist(() => this.#known(bases))
+    const known = await this.#retrier.persist(() => this.#basesToResume(bases))
     let begun = known.next
     let current = await this.#start(known.current)
     let isDue = begun !== undefined || (this.#options.isNewBase && known.current !== undefined)
@@ -123,7 +123,7 @@ export class BackupRun {
     for (;;) {
       isDue ||= await this.#untilDue(current)
       if (!isDue || this.#isEnding || current.isOver) return current.over
-      const next = await this.#start(begun).catch((error: unknown) => this.#later(current, error))
+      const next = await this.#start(begun).catch((error: unknown) => this.#backOffAfterFailedStart(current, error))
       if (next === undefined) continue
       begun = undefined
       await Promise.race([next.base.complete(), next.over, current.over])
@@ -145,22 +145,22 @@ export class BackupRun {
   /** Stops the backup once the data already fetched has been written. */
   end(): void {
     this.#isEnding = true
-    this.#retrier.hurry(0)
+    this.#retrier.setDeadline(0)
     this.#changed.wake()
     for (const base of this.#bases) base.end()
   }
 
   /** Returns the base to continue, and its incomplete successor if there is one. */
-  async #known(bases: readonly string[]): Promise<{ readonly current?: string; readonly next?: string }> {
+  async #basesToResume(bases: readonly string[]): Promise<{ readonly current?: string; readonly next?: string }> {
     const { store, isNewBase } = this.#options
     const [newest, ...older] = bases.toReversed()
     if (newest === undefined) return {}
-    const condition = await conditionOf(store, newest)
+    const condition = await backupBaseStatus(store, newest)
     // Starting a new base is how an operator recovers from a damaged one.
     if (condition === 'damaged' && isNewBase) return {}
     if (condition !== 'begun') return { current: newest }
     for (const current of older) {
-      if ((await conditionOf(store, current)) === 'complete') return { current, next: newest }
+      if ((await backupBaseStatus(store, current)) === 'complete') return { current, next: newest }
     }
     return { current: newest }
   }
@@ -168,14 +168,14 @@ export class BackupRun {
   /** Opens the base in `folder`, or creates a new base if `folder` is undefined. */
   async #open(
     folder: string | undefined,
-    defaults: Pick<BaseOptions, 'fetchTimeoutMs'> = {},
-  ): Promise<{ readonly base: BaseRun; readonly beganMs: number }> {
+    defaults: Pick<BackupBaseOptions, 'fetchTimeoutMs'> = {},
+  ): Promise<{ readonly base: BackupBaseRun; readonly beganMs: number }> {
     const nowMs = this.#options.env.clock.nowMs()
     const { persist } = this.#retrier
     const opened = folder ?? (await persist(() => this.#newFolder(nowMs)))
     return {
-      base: await persist(() => BaseRun.open({ ...defaults, ...this.#baseOptions }, opened)),
-      beganMs: Math.min(beganMsOf(opened) ?? nowMs, nowMs),
+      base: await persist(() => BackupBaseRun.open({ ...defaults, ...this.#baseOptions }, opened)),
+      beganMs: Math.min(baseStartMsOf(opened) ?? nowMs, nowMs),
     }
   }
 
@@ -185,15 +185,15 @@ export class BackupRun {
    */
   async #newFolder(nowMs: number): Promise<string> {
     const { store, name, env } = this.#options
-    const earlierMs = (await listBases(store, name)).map((folder) => beganMsOf(folder) ?? 0)
-    return newBase(name, Math.max(nowMs, Math.max(0, ...earlierMs) + 1), env.random)
+    const earlierMs = (await listBases(store, name)).map((folder) => baseStartMsOf(folder) ?? 0)
+    return newBaseFolder(name, Math.max(nowMs, Math.max(0, ...earlierMs) + 1), env.random)
   }
 
-  async #start(folder: string | undefined): Promise<Running> {
+  async #start(folder: string | undefined): Promise<RunningBase> {
     const { base, beganMs } = await this.#open(folder)
     this.#bases = [...this.#bases, base]
     if (this.#isEnding) base.end()
-    const running: Running = { base, beganMs, over: base.run(), isOver: false }
+    const running: RunningBase = { base, beganMs, over: base.run(), isOver: false }
     const over = (): void => {
       running.isOver = true
       this.#changed.wake()
@@ -203,25 +203,25 @@ export class BackupRun {
   }
 
   /** Logs that a new base could not be started and waits before the retry. The current base keeps running. */
-  async #later(running: Running, error: unknown): Promise<undefined> {
+  async #backOffAfterFailedStart(running: RunningBase, error: unknown): Promise<undefined> {
     const { env } = this.#options
     const reason = messageOfError(error)
     env.log.warn('failed to start a new copy of the backup; retrying', { reason })
-    await this.#changed.until(() => this.#isEnding || running.isOver, LOOK_MS, env)
+    await this.#changed.until(() => this.#isEnding || running.isOver, RENEW_CHECK_INTERVAL_MS, env)
   }
 
   /** Waits until a new base is due. Returns false if the backup ends first. */
-  async #untilDue(running: Running): Promise<boolean> {
+  async #untilDue(running: RunningBase): Promise<boolean> {
     const { renewMs, env } = this.#options
     for (;;) {
-      await this.#changed.until(() => this.#isEnding || running.isOver, LOOK_MS, env)
+      await this.#changed.until(() => this.#isEnding || running.isOver, RENEW_CHECK_INTERVAL_MS, env)
       if (this.#isEnding || running.isOver) return false
       if (env.clock.nowMs() - running.beganMs >= renewMs) return true
     }
   }
 
   /** Waits for the new base to catch up first, because it cannot replace an old base that has read further. */
-  async #deleteOldOnceCaughtUp(running: Running): Promise<void> {
+  async #deleteOldOnceCaughtUp(running: RunningBase): Promise<void> {
     await running.base.complete(this.#options.env.clock.nowMs())
     if (!running.isOver) await this.#deleteOld()
   }

@@ -3,31 +3,31 @@
 
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { placeKey } from '../client/consumer/fetch-session.ts'
-import { baseOffsetAt, batchesIn, crcAt, nextOffsetAt } from '../records/batch-header.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
+import { baseOffsetAt, batchPositionsIn, crcAt, nextOffsetAt } from '../records/batch-header.ts'
 import { isFillerAt } from '../records/filler.ts'
-import type { BeforeLoss, OpenBackup, PartitionPieces, PlacedPiece } from './open-backup.ts'
+import type { PartitionEndBeforeLoss, OpenBackup, PartitionPieces, StoredPiece } from './open-backup.ts'
 import { readChecked } from './open-backup.ts'
 
-type Reading = Pick<ObjectStore, 'get'>
+type StoreReader = Pick<ObjectStore, 'get'>
 
 const NAMES_SHOWN = 10
 
-interface BatchPrint {
+interface BatchFingerprint {
   readonly baseOffset: number
   readonly crc: number
 }
 
 export class BaseContents {
   readonly backup: OpenBackup
-  readonly #store: Reading
+  readonly #store: StoreReader
   /** By topic id. */
   readonly #topics: ReadonlyMap<string, TopicImage>
-  /** By `placeKey`. */
+  /** By `fetchPositionKey`. */
   readonly #partitions: ReadonlyMap<string, PartitionPieces>
 
   private constructor(
-    store: Reading,
+    store: StoreReader,
     backup: OpenBackup,
     topics: ReadonlyMap<string, TopicImage>,
     partitions: ReadonlyMap<string, PartitionPieces>,
@@ -39,7 +39,7 @@ export class BaseContents {
   }
 
   /** Throws ObjectStoreError. */
-  static async read(store: Reading, backup: OpenBackup): Promise<BaseContents> {
+  static async read(store: StoreReader, backup: OpenBackup): Promise<BaseContents> {
     const { topicsById } = await backup.metadata()
     return new BaseContents(store, backup, topicsById, await backup.pieces('all'))
   }
@@ -48,7 +48,7 @@ export class BaseContents {
    * Returns why `newer` does not replace this base, or undefined if it does. `deletedTopics` holds the ids of topics that the cluster
    * reported as deleted. Throws ObjectStoreError.
    */
-  async objectionTo(newer: BaseContents, deletedTopics: ReadonlySet<string>): Promise<string | undefined> {
+  async whyNotReplacedBy(newer: BaseContents, deletedTopics: ReadonlySet<string>): Promise<string | undefined> {
     const { clusterId, hasSecrets } = this.backup
     if (newer.backup.clusterId !== clusterId) return `it is a copy of another cluster, ${clusterId}`
     const other = `the newer copy ${newer.backup.copy}`
@@ -91,10 +91,10 @@ export class BaseContents {
   /** Whether the partition's log in `newer` continues the log that ended at `next` in this base. */
   async #isContinued(
     own: PartitionPieces,
-    { next, last }: Pick<BeforeLoss, 'next' | 'last'>,
+    { next, last }: Pick<PartitionEndBeforeLoss, 'next' | 'last'>,
     newer: BaseContents,
   ): Promise<boolean> {
-    const later = newer.#partitions.get(placeKey(own))
+    const later = newer.#partitions.get(fetchPositionKey(own))
     if (later === undefined || later.next < next) return false
     if (last === undefined || later.logStart >= last.to) return true
     const offset = last.to - 1
@@ -114,9 +114,9 @@ export class BaseContents {
   }
 
   /** Returns undefined if only a filler batch covers the offset. */
-  async #batchAt(piece: PlacedPiece, offset: number): Promise<BatchPrint | undefined> {
+  async #batchAt(piece: StoredPiece, offset: number): Promise<BatchFingerprint | undefined> {
     const bytes = await readChecked(this.#store, piece)
-    for (const at of batchesIn(bytes)) {
+    for (const at of batchPositionsIn(bytes)) {
       if (nextOffsetAt(bytes, at) <= offset) continue
       if (isFillerAt(bytes, at)) return undefined
       return { baseOffset: baseOffsetAt(bytes, at), crc: crcAt(bytes, at) }

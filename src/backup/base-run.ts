@@ -8,17 +8,23 @@ import { isBackedUp } from '../controller/internal-topics.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import type { Sealer } from '../security/sealed.ts'
-import type { BackupCounts } from './backup-counts.ts'
+import type { SecretSealer } from '../security/sealed.ts'
+import type { BackupCounters } from './backup-counts.ts'
 import { BackupFollower } from './backup-follower.ts'
 import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
 import { ChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
-import { type CopiedState, LaterMetadata, metadataFrom, type MetadataSource, StateParts } from './cluster-state.ts'
-import { DefaultsWatch } from './defaults-watch.ts'
+import {
+  type ClusterMetadataCopy,
+  LaterMetadata,
+  metadataFromSnapshotParts,
+  type MetadataSource,
+  PendingClusterState,
+} from './cluster-state.ts'
+import { TopicDefaultsPoller } from './defaults-watch.ts'
 import { HeldOffsets } from './held-offsets.ts'
-import { OffsetsWatch } from './offsets-watch.ts'
+import { GroupOffsetsPoller } from './offsets-watch.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'
 
@@ -28,14 +34,14 @@ const INTERVAL_MS = 3_000
 const IDLE_MS = 60_000
 /** Limit on the fetched data buffered while the previous chunk uploads, not counting one fetch in flight per broker. */
 const CHUNK_BYTES = 32 * 1024 * 1024
-const METADATA_MS = 2_000
+const METADATA_POLL_MS = 2_000
 /** A deposed leader that does not know it yet may report "no new records" for up to this long. */
 const STALE_MS = 2_000
 const LOG_INTERVAL_MS = 60_000
 /** On shutdown, the time allowed for uploading the data already fetched. */
-const LAST_MS = 10_000
+const SHUTDOWN_GRACE_MS = 10_000
 
-export interface BaseOptions {
+export interface BackupBaseOptions {
   readonly env: ClientEnv & Pick<Env, 'log'>
   readonly cluster: Cluster
   readonly store: ObjectStore
@@ -43,26 +49,26 @@ export interface BaseOptions {
   readonly name: string
   readonly metadata: MetadataSource
   /** Encrypts the secrets. If absent, secrets are not backed up. */
-  readonly sealer?: Sealer | undefined
-  readonly counts: BackupCounts
+  readonly sealer?: SecretSealer | undefined
+  readonly counts: BackupCounters
   /** A partition becomes a persistent problem once every fetch of it has failed for this long. If absent, it never does. */
   readonly fetchTimeoutMs?: number
 }
 
-export class BaseRun {
-  readonly #options: BaseOptions
+export class BackupBaseRun {
+  readonly #options: BackupBaseOptions
   readonly #writer: ChainWriter
   readonly #follower: BackupFollower
-  readonly #defaults: DefaultsWatch
-  readonly #offsets: OffsetsWatch
+  readonly #defaults: TopicDefaultsPoller
+  readonly #offsets: GroupOffsetsPoller
   readonly #retrier: StoreRetrier
-  readonly #parts: StateParts
+  readonly #parts: PendingClusterState
   readonly #heldOffsets = new HeldOffsets()
   /** Rate-limits warnings about transient failures, which repeat while the failure lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
-  /** `#room` is woken when the buffer has space again, and `#due` when there is something to write. */
-  readonly #room = new Condition()
+  /** `#bufferSpace` is woken when the buffer has space again, and `#due` when there is something to write. */
+  readonly #bufferSpace = new Condition()
   readonly #due = new Condition()
   readonly #ending = new Condition()
   readonly #written = new Condition()
@@ -79,12 +85,12 @@ export class BaseRun {
   #hasDefaults: boolean
   #isEnding = false
 
-  private constructor(options: BaseOptions, writer: ChainWriter, first: CopiedState) {
+  private constructor(options: BackupBaseOptions, writer: ChainWriter, first: ClusterMetadataCopy) {
     const { env, cluster, counts } = options
     this.#options = options
     this.#writer = writer
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
-    this.#parts = new StateParts(options.sealer, env.random)
+    this.#parts = new PendingClusterState(options.sealer, env.random)
     this.#retrier = new StoreRetrier(env, () => counts.storeFailures.add())
     this.#metadataOffset = first.offset
     this.#failure.promise.catch(() => undefined)
@@ -92,7 +98,7 @@ export class BaseRun {
       cluster,
       log: env.log,
       fetchTimeoutMs: options.fetchTimeoutMs ?? Infinity,
-      room: () => this.#room.until(() => this.#isEnding || this.#draft.bytes < CHUNK_BYTES),
+      room: () => this.#bufferSpace.until(() => this.#isEnding || this.#draft.bytes < CHUNK_BYTES),
       take: (piece) => {
         counts.missed.add(piece.missed)
         this.#draft.take(piece)
@@ -101,7 +107,7 @@ export class BaseRun {
       failed: (error) => this.#failure.reject(error),
     })
     this.#hasDefaults = writer.hasTopicDefaults
-    this.#defaults = new DefaultsWatch({
+    this.#defaults = new TopicDefaultsPoller({
       cluster,
       log: env.log,
       take: (defaults) => {
@@ -111,7 +117,7 @@ export class BaseRun {
       failed: (error) => this.#failure.reject(error),
     })
     const { clock } = env
-    this.#offsets = new OffsetsWatch({
+    this.#offsets = new GroupOffsetsPoller({
       cluster,
       quietLog: this.#quietLog,
       topicIds: () => this.#topicIds,
@@ -124,7 +130,7 @@ export class BaseRun {
   }
 
   /** Opens the new or existing base in `folder`. Throws ObjectStoreError, or ClientError if the backup belongs to another cluster. */
-  static async open(options: BaseOptions, folder: string): Promise<BaseRun> {
+  static async open(options: BackupBaseOptions, folder: string): Promise<BackupBaseRun> {
     const { metadata, store, env, sealer } = options
     const secrets = sealer !== undefined
     const first = await metadata.read({ after: undefined, secrets })
@@ -138,7 +144,7 @@ export class BaseRun {
       const message = `backup "${options.name}" belongs to cluster ${owner}, but this is cluster ${clusterId}: use another --name`
       throw new ClientError('invalid', message)
     }
-    return new BaseRun(options, writer, first)
+    return new BackupBaseRun(options, writer, first)
   }
 
   /** Every record acknowledged before this wall-clock time is in the store. -1 until the first copy is complete. */
@@ -188,7 +194,7 @@ export class BaseRun {
 
   /** Makes `run` return once the data already fetched has been written. */
   end(): void {
-    this.#retrier.hurry(LAST_MS)
+    this.#retrier.setDeadline(SHUTDOWN_GRACE_MS)
     this.#stopReading()
   }
 
@@ -197,7 +203,7 @@ export class BaseRun {
     this.#follower.close()
     this.#defaults.close()
     this.#offsets.close()
-    for (const one of [this.#room, this.#due, this.#ending, this.#written]) one.wake()
+    for (const one of [this.#bufferSpace, this.#due, this.#ending, this.#written]) one.wake()
   }
 
   async #write(untilMs: number): Promise<void> {
@@ -235,9 +241,9 @@ export class BaseRun {
     const upToMs = this.#takenUpToMs
     const draft = this.#draft
     this.#draft = new ChunkDraft()
-    this.#room.wake()
+    this.#bufferSpace.wake()
     const { persist } = this.#retrier
-    await this.#writer.write(draft, this.#parts.give(), { upToMs, persist })
+    await this.#writer.write(draft, this.#parts.drain(), { upToMs, persist })
     this.#written.wake()
     counts.chunks.add()
     counts.recordBytes.add(draft.bytes)
@@ -269,8 +275,8 @@ export class BaseRun {
     this.#hasOwnOffsets = true
   }
 
-  #takeMetadata(copied: CopiedState, sinceMs: number): void {
-    const topics = [...metadataFrom([copied.open]).topics.values()]
+  #takeMetadata(copied: ClusterMetadataCopy, sinceMs: number): void {
+    const topics = [...metadataFromSnapshotParts([copied.open]).topics.values()]
     this.#metadataOffset = copied.offset
     this.#parts.takeMetadata(copied)
     const followed = topics
@@ -303,7 +309,7 @@ export class BaseRun {
         this.#metadataFailure = reason
         this.#quietLog.warn('failed to read the cluster metadata over HTTP; retrying', { reason })
       }
-      await this.#ending.until(() => this.#isEnding, METADATA_MS, env)
+      await this.#ending.until(() => this.#isEnding, METADATA_POLL_MS, env)
     }
   }
 }

@@ -2,17 +2,17 @@
 // a backup drops data that the cluster deleted long ago.
 
 import type { ObjectStore } from '../objects/object-store.ts'
-import { allChunks, openTail } from './chain.ts'
+import { allChunks, openChainTail } from './chain.ts'
 import { type ChunkIndex, chunkIndex } from './chunk-index.ts'
-import { listAll, listFolders } from './lists.ts'
-import { backupsFolder, chunkFolder, folderOf } from './names.ts'
-import { decodePart, isBackupDamage, readIndex } from './object-end.ts'
+import { listAllObjects, listFolders } from './lists.ts'
+import { backupsFolder, chunkFolder, backupFolderOf } from './names.ts'
+import { decodeBackupPart, isBackupDamage, readIndex } from './object-end.ts'
 
-const DELETED_AT_ONCE = 500
+const DELETE_BATCH_SIZE = 500
 
 /** Returns the folders of a backup's bases, oldest first. */
 export const listBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
-  listFolders(store, folderOf(backup))
+  listFolders(store, backupFolderOf(backup))
 
 /** The id by which commands name a base. */
 export const idOfBase = (folder: string): string => folder.split('/').at(-2)!
@@ -28,7 +28,7 @@ export async function clusterOfBackup(
       (index) => index?.clusterId,
       (error: unknown) => void damagedOr(error),
     )
-    const tail = clusterId === undefined ? await openTail(store, folder).catch(damagedOr) : undefined
+    const tail = clusterId === undefined ? await openChainTail(store, folder).catch(damagedOr) : undefined
     const found = clusterId ?? (tail === 'damaged' ? undefined : tail?.head.index.clusterId)
     if (found !== undefined) return found
   }
@@ -38,10 +38,10 @@ export async function clusterOfBackup(
 async function firstChunk(store: Pick<ObjectStore, 'get' | 'list'>, folder: string): Promise<ChunkIndex | undefined> {
   const [first] = (await store.list(chunkFolder(folder), '')).objects
   if (first === undefined) return undefined
-  return decodePart(chunkIndex, await readIndex(store, first), first.name)
+  return decodeBackupPart(chunkIndex, await readIndex(store, first), first.name)
 }
 
-export interface BaseFacts {
+export interface BackupBaseInfo {
   readonly name: string
   /** The id of this base, for `--copy`. */
   readonly copy: string
@@ -58,16 +58,16 @@ export interface BaseFacts {
 }
 
 /** Describes the bases of all backups, oldest first within each backup. Lists every object. */
-export async function factsOfBases(store: Pick<ObjectStore, 'get' | 'list'>): Promise<BaseFacts[]> {
+export async function describeBackupBases(store: Pick<ObjectStore, 'get' | 'list'>): Promise<BackupBaseInfo[]> {
   const sizes = new Map<string, number>()
-  for await (const { name, bytes } of listAll(store, backupsFolder)) {
+  for await (const { name, bytes } of listAllObjects(store, backupsFolder)) {
     const folder = /^[^/]+\/[^/]+\/[^/]+\//.exec(name)?.[0]
     if (folder !== undefined) sizes.set(folder, (sizes.get(folder) ?? 0) + bytes)
   }
-  const facts: BaseFacts[] = []
+  const facts: BackupBaseInfo[] = []
   for (const [folder, bytes] of sizes) {
     const name = folder.split('/')[1]!
-    facts.push({ name, copy: idOfBase(folder), ...(await timesOf(store, folder).catch(untimed)), bytes })
+    facts.push({ name, copy: idOfBase(folder), ...(await timesOf(store, folder).catch(damagedBaseInfo)), bytes })
   }
   return facts
 }
@@ -75,8 +75,8 @@ export async function factsOfBases(store: Pick<ObjectStore, 'get' | 'list'>): Pr
 async function timesOf(
   store: Pick<ObjectStore, 'get' | 'list'>,
   folder: string,
-): Promise<Omit<BaseFacts, 'name' | 'copy' | 'bytes'>> {
-  const tail = await openTail(store, folder)
+): Promise<Omit<BackupBaseInfo, 'name' | 'copy' | 'bytes'>> {
+  const tail = await openChainTail(store, folder)
   const never = { fromMs: null, toMs: null, upToMs: null, isDamaged: false }
   if (tail === undefined) return { clusterId: null, ...never }
   const { clusterId, writtenMs: toMs, upToMs } = tail.head.index
@@ -87,16 +87,16 @@ async function timesOf(
   throw new Error('internal error: the last chunk of the backup was not found among its chunks')
 }
 
-function untimed(error: unknown): Omit<BaseFacts, 'name' | 'copy' | 'bytes'> {
+function damagedBaseInfo(error: unknown): Omit<BackupBaseInfo, 'name' | 'copy' | 'bytes'> {
   damagedOr(error)
   return { clusterId: null, fromMs: null, toMs: null, upToMs: null, isDamaged: true }
 }
 
-export async function conditionOf(
+export async function backupBaseStatus(
   store: Pick<ObjectStore, 'get' | 'list'>,
   folder: string,
 ): Promise<'complete' | 'begun' | 'damaged'> {
-  const tail = await openTail(store, folder).catch(damagedOr)
+  const tail = await openChainTail(store, folder).catch(damagedOr)
   if (tail === 'damaged') return tail
   return (tail?.head.index.upToMs ?? -1) >= 0 ? 'complete' : 'begun'
 }
@@ -109,8 +109,8 @@ function damagedOr(error: unknown): 'damaged' {
 export async function deleteBase(store: ObjectStore, folder: string): Promise<void> {
   // Delete in reverse order, so that after an interruption the remainder still starts with its first chunk.
   const names: string[] = []
-  for await (const { name } of listAll(store, folder)) names.push(name)
-  for (let end = names.length; end > 0; end -= DELETED_AT_ONCE) {
-    await store.delete(names.slice(Math.max(0, end - DELETED_AT_ONCE), end))
+  for await (const { name } of listAllObjects(store, folder)) names.push(name)
+  for (let end = names.length; end > 0; end -= DELETE_BATCH_SIZE) {
+    await store.delete(names.slice(Math.max(0, end - DELETE_BATCH_SIZE), end))
   }
 }

@@ -4,19 +4,19 @@
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
-import { openTail, type ReadPage, type ChainTail } from './chain.ts'
-import { JoinedBody, type ChunkDraft, type NewStateParts, type StatePlaces } from './chunk-draft.ts'
+import { openChainTail, type DecodedIndexPage, type ChainTail } from './chain.ts'
+import { JoinedBody, type ChunkDraft, type ClusterStateUpdate, type ClusterStateLocations } from './chunk-draft.ts'
 import { type ChunkIndex, encodeChunkIndex, backupPage, type BackupPageInput } from './chunk-index.ts'
-import { listWords } from './lists.ts'
-import { chunkFolder, newWord, pageFolder, parseWord } from './names.ts'
-import { objectEnd } from './object-end.ts'
-import { Positions } from './positions.ts'
+import { listChunkIds } from './lists.ts'
+import { chunkFolder, newChunkId, pageFolder, parseChunkId } from './names.ts'
+import { encodeBackupTrailer } from './object-end.ts'
+import { BackupPositions } from './positions.ts'
 
 /** A page is written after this many chunks or index bytes, which bounds the chunks a reader must open one by one. */
 const PAGE_CHUNKS = 256
 const PAGE_INDEX_BYTES = 16 * 1024 * 1024
 /** How often the writer checks for a concurrent writer. It also checks after each of the first `FIRST_CHUNKS` chunks. */
-const LOOK_MS = 30_000
+const WRITER_CHECK_INTERVAL_MS = 30_000
 const FIRST_CHUNKS = 5
 
 /** Thrown when another process is writing to the same base, or has deleted it. This process must stop. */
@@ -24,7 +24,7 @@ export class WrittenByOther extends Error {
   override readonly name = 'WrittenByOther'
 }
 
-interface Written {
+interface WrittenChunk {
   readonly word: string
   readonly bytes: number
   readonly index: Uint8Array
@@ -45,18 +45,18 @@ export interface ChainWriterOptions {
 export class ChainWriter {
   readonly #options: ChainWriterOptions
   /** Each partition's position after all chunks written so far. */
-  readonly positions: Positions
+  readonly positions: BackupPositions
   #number: number
   #previous: string | null
-  #state: StatePlaces
+  #state: ClusterStateLocations
   #topicDefaults: ChunkIndex['topicDefaults']
   #earlierPages: string[]
   /** Chunks that are not in a page yet. */
-  #unpaged: Written[]
+  #unpaged: WrittenChunk[]
   /** An early chunk of the chain. If it disappears, the base was deleted and anything appended to it cannot be restored. */
   #witness: string | null
   #written = 0
-  #lookedMs: number
+  #writerCheckedMs: number
   #upToMs: number
   #isWriting = false
   /** The cluster id in the existing chunks, or this cluster's id if the base is empty. */
@@ -64,9 +64,9 @@ export class ChainWriter {
 
   private constructor(options: ChainWriterOptions, tail: ChainTail | undefined) {
     this.#options = options
-    this.positions = Positions.after(tail)
+    this.positions = BackupPositions.after(tail)
     const { word = null, index } = tail?.head ?? {}
-    this.#number = word === null ? 0 : parseWord(word)!.number + 1
+    this.#number = word === null ? 0 : parseChunkId(word)!.number + 1
     this.#previous = word
     this.#witness = word
     const { metadata = null, secrets = null, offsets = null } = index ?? {}
@@ -74,14 +74,14 @@ export class ChainWriter {
     this.#topicDefaults = index?.topicDefaults ?? null
     this.#earlierPages = pagesUpTo(tail?.page)
     this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({ ...chunk, index: encodeChunkIndex(chunk.index) }))
-    this.#lookedMs = options.env.clock.monotonicMs()
+    this.#writerCheckedMs = options.env.clock.monotonicMs()
     this.#upToMs = index?.upToMs ?? -1
     this.clusterId = index?.clusterId ?? options.clusterId
   }
 
   /** Resumes after the chunks already in the folder. Throws ObjectStoreError. */
   static async open(options: ChainWriterOptions): Promise<ChainWriter> {
-    return new ChainWriter(options, await openTail(options.store, options.folder))
+    return new ChainWriter(options, await openChainTail(options.store, options.folder))
   }
 
   /** The `upToMs` of the last chunk. -1 until the first copy is complete. */
@@ -95,7 +95,7 @@ export class ChainWriter {
   }
 
   /** The locations of the latest metadata, secrets and offsets, which the next chunk may refer to. */
-  get state(): StatePlaces {
+  get state(): ClusterStateLocations {
     return this.#state
   }
 
@@ -106,8 +106,8 @@ export class ChainWriter {
   /** Appends one chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */
   async write(
     draft: ChunkDraft,
-    parts: NewStateParts,
-    how: { readonly upToMs: number; readonly persist: Persist },
+    parts: ClusterStateUpdate,
+    how: { readonly upToMs: number; readonly persist: RetryStoreAction },
   ): Promise<ChunkIndex> {
     this.#isWriting = true
     try {
@@ -119,12 +119,12 @@ export class ChainWriter {
 
   async #write(
     draft: ChunkDraft,
-    parts: NewStateParts,
-    { upToMs, persist }: { readonly upToMs: number; readonly persist: Persist },
+    parts: ClusterStateUpdate,
+    { upToMs, persist }: { readonly upToMs: number; readonly persist: RetryStoreAction },
   ): Promise<ChunkIndex> {
     const { store, env, folder, clusterId } = this.#options
     const writtenMs = env.clock.nowMs()
-    const word = newWord(this.#number, writtenMs, env.random)
+    const word = newChunkId(this.#number, writtenMs, env.random)
     const { topicDefaults = this.#topicDefaults } = parts
     const facts = { clusterId, previous: this.#previous, writtenMs, upToMs, topicDefaults }
     const sealed = draft.seal(word, { before: this.#state, parts }, facts)
@@ -138,7 +138,7 @@ export class ChainWriter {
     this.#topicDefaults = topicDefaults
     this.#upToMs = upToMs
     this.#unpaged.push({ word, bytes: body.bytes, index: encodedIndex })
-    await this.#lookForOthers(word, persist)
+    await this.#checkForOtherWriters(word, persist)
     const indexBytes = this.#unpaged.reduce((sum, { index: one }) => sum + one.length, 0)
     const { pageChunks = PAGE_CHUNKS } = this.#options
     if (this.#unpaged.length >= pageChunks || indexBytes >= PAGE_INDEX_BYTES) {
@@ -147,7 +147,7 @@ export class ChainWriter {
     return index
   }
 
-  async #writePage(word: string, persist: Persist): Promise<void> {
+  async #writePage(word: string, persist: RetryStoreAction): Promise<void> {
     const { store, folder } = this.#options
     const content: BackupPageInput = {
       earlier: this.#earlierPages,
@@ -157,23 +157,23 @@ export class ChainWriter {
     const encoded = encodeVersioned(backupPage, backupPage.maxVersion, content)
     const body = new JoinedBody()
     body.add(encoded)
-    body.add(objectEnd(encoded))
+    body.add(encodeBackupTrailer(encoded))
     await persist(() => store.put(`${pageFolder(folder)}${word}`, body))
     this.#earlierPages = [...this.#earlierPages, word]
     this.#unpaged = []
   }
 
   /** Of two concurrent writers, the one that is behind stops. Each writer's chain stays consistent. */
-  async #lookForOthers(own: string, persist: Persist): Promise<void> {
+  async #checkForOtherWriters(own: string, persist: RetryStoreAction): Promise<void> {
     const { store, env, folder } = this.#options
     const nowMs = env.clock.monotonicMs()
-    if (this.#written > FIRST_CHUNKS && nowMs - this.#lookedMs < LOOK_MS) return
-    this.#lookedMs = nowMs
+    if (this.#written > FIRST_CHUNKS && nowMs - this.#writerCheckedMs < WRITER_CHECK_INTERVAL_MS) return
+    this.#writerCheckedMs = nowMs
     let isBehind = false
     let isDeleted = false
     await persist(async () => {
       const number = this.#number - 1
-      const words = await listWords(store, chunkFolder(folder), number)
+      const words = await listChunkIds(store, chunkFolder(folder), number)
       isBehind = words.some((one) => one.number > number || one.word < own)
       isDeleted = !(await exists(store, `${chunkFolder(folder)}${this.#witness ?? own}`))
     })
@@ -192,7 +192,7 @@ export class ChainWriter {
 }
 
 /** Retries `action` until it succeeds. Rejects if the caller shuts down first. */
-export type Persist = (action: () => Promise<void>) => Promise<void>
+export type RetryStoreAction = (action: () => Promise<void>) => Promise<void>
 
 async function exists(store: Pick<ObjectStore, 'get'>, name: string): Promise<boolean> {
   try {
@@ -204,6 +204,6 @@ async function exists(store: Pick<ObjectStore, 'get'>, name: string): Promise<bo
   }
 }
 
-function pagesUpTo(last: ReadPage | undefined): string[] {
+function pagesUpTo(last: DecodedIndexPage | undefined): string[] {
   return last === undefined ? [] : [...last.earlier, last.chunks.at(-1)!.word]
 }

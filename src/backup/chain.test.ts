@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import type { ObjectList } from '../objects/object-store.ts'
 import { listBases } from './bases.ts'
-import { allChunks, openTail } from './chain.ts'
+import { allChunks, openChainTail } from './chain.ts'
 import { WrittenByOther } from './chain-writer.ts'
 import { chunkFolder, pageFolder } from './names.ts'
 import { OpenBackup } from './open-backup.ts'
@@ -72,7 +72,7 @@ test('a backup can be opened as of a point in time', async () => {
     [3_999, 3],
     [9_000, 5],
   ] as const) {
-    const tail = await openTail(store, FOLDER, atMs)
+    const tail = await openChainTail(store, FOLDER, atMs)
     let chunks = 0
     if (tail !== undefined) for await (const _ of allChunks(store, tail)) chunks += 1
     assert.equal(chunks, count, `at ${atMs}`)

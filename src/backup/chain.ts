@@ -3,32 +3,32 @@
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { type ChunkIndex, chunkIndex, type BackupPage, backupPage } from './chunk-index.ts'
-import { type ListedWord, listWords } from './lists.ts'
-import { chunkFolder, pageFolder, parseWord } from './names.ts'
-import { damaged, decodePart, indexIn, readIndex } from './object-end.ts'
+import { type ListedChunkId, listChunkIds } from './lists.ts'
+import { chunkFolder, pageFolder, parseChunkId } from './names.ts'
+import { corruptBackupError, decodeBackupPart, indexFromObjectTail, readIndex } from './object-end.ts'
 
-const READ_AT_ONCE = 16
+const READ_CONCURRENCY = 16
 
-export interface KnownChunk {
+export interface IndexedChunk {
   /** The last path component of the chunk's object name. */
   readonly word: string
   readonly bytes: number
   readonly index: ChunkIndex
 }
 
-export interface ReadPage extends Omit<BackupPage, 'chunks'> {
+export interface DecodedIndexPage extends Omit<BackupPage, 'chunks'> {
   /** Never empty. */
-  readonly chunks: readonly KnownChunk[]
+  readonly chunks: readonly IndexedChunk[]
 }
 
 /** The newest part of a chain: the last page, and the chunks that are not in a page yet. */
 export interface ChainTail {
   /** The base's folder, with a trailing slash. */
   readonly folder: string
-  readonly page: ReadPage | undefined
-  readonly chunks: readonly KnownChunk[]
+  readonly page: DecodedIndexPage | undefined
+  readonly chunks: readonly IndexedChunk[]
   /** The newest chunk of the chain. */
-  readonly head: KnownChunk
+  readonly head: IndexedChunk
 }
 
 /** The copy cannot be opened as of this chunk's time or later. */
@@ -42,17 +42,21 @@ export class MissingChunk extends ObjectStoreError {
       `${chunkFolder(folder)}${word} is missing, and the later objects of this backup copy depend on it: ` +
         'make a new copy with "chronik backup --new-base"',
     )
-    this.writtenMs = parseWord(word)?.timeMs
+    this.writtenMs = parseChunkId(word)?.timeMs
   }
 }
 
-type Reading = Pick<ObjectStore, 'get' | 'list'>
+type StoreReader = Pick<ObjectStore, 'get' | 'list'>
 
 /**
  * Opens the chain as of `atMs`. Returns undefined if it was empty then. Throws ObjectStoreError, with code `corrupt` if a chunk is
  * missing.
  */
-export async function openTail(store: Reading, folder: string, atMs = Infinity): Promise<ChainTail | undefined> {
+export async function openChainTail(
+  store: StoreReader,
+  folder: string,
+  atMs = Infinity,
+): Promise<ChainTail | undefined> {
   const pages = await wordsUpTo(store, pageFolder(folder), 0, atMs)
   // After concurrent writers, the last page may belong to the losing chain.
   for (const last of [...pages.toReversed(), undefined]) {
@@ -73,7 +77,7 @@ export async function openTail(store: Reading, folder: string, atMs = Infinity):
 }
 
 /** Yields every chunk of the chain, from the first to the head. */
-export async function* allChunks(store: Reading, tail: ChainTail): AsyncGenerator<KnownChunk> {
+export async function* allChunks(store: StoreReader, tail: ChainTail): AsyncGenerator<IndexedChunk> {
   for (const word of tail.page?.earlier ?? []) {
     yield* (await readPage(store, tail.folder, word)).chunks
   }
@@ -81,25 +85,34 @@ export async function* allChunks(store: Reading, tail: ChainTail): AsyncGenerato
   yield* tail.chunks
 }
 
-async function wordsUpTo(store: Reading, folder: string, from: number, atMs: number): Promise<readonly ListedWord[]> {
-  const words = await listWords(store, folder, from)
+async function wordsUpTo(
+  store: StoreReader,
+  folder: string,
+  from: number,
+  atMs: number,
+): Promise<readonly ListedChunkId[]> {
+  const words = await listChunkIds(store, folder, from)
   return words.filter(({ timeMs }) => timeMs <= atMs)
 }
 
-async function readPage(store: Reading, folder: string, word: string): Promise<ReadPage> {
+async function readPage(store: StoreReader, folder: string, word: string): Promise<DecodedIndexPage> {
   const name = `${pageFolder(folder)}${word}`
-  const { chunks, ...rest } = decodePart(backupPage, indexIn(await store.get(name), name), name)
-  if (chunks.length === 0) throw damaged(name)
-  const known = chunks.map(({ index, ...chunk }) => ({ ...chunk, index: decodePart(chunkIndex, index, name) }))
+  const { chunks, ...rest } = decodeBackupPart(backupPage, indexFromObjectTail(await store.get(name), name), name)
+  if (chunks.length === 0) throw corruptBackupError(name)
+  const known = chunks.map(({ index, ...chunk }) => ({ ...chunk, index: decodeBackupPart(chunkIndex, index, name) }))
   return { ...rest, chunks: known }
 }
 
-async function readChunks(store: Reading, folder: string, listed: readonly ListedWord[]): Promise<KnownChunk[]> {
-  const chunks: KnownChunk[] = []
-  for (let i = 0; i < listed.length; i += READ_AT_ONCE) {
-    const some = listed.slice(i, i + READ_AT_ONCE).map(async ({ word, bytes }) => {
+async function readChunks(
+  store: StoreReader,
+  folder: string,
+  listed: readonly ListedChunkId[],
+): Promise<IndexedChunk[]> {
+  const chunks: IndexedChunk[] = []
+  for (let i = 0; i < listed.length; i += READ_CONCURRENCY) {
+    const some = listed.slice(i, i + READ_CONCURRENCY).map(async ({ word, bytes }) => {
       const name = `${chunkFolder(folder)}${word}`
-      const index = decodePart(chunkIndex, await readIndex(store, { name, bytes }), name)
+      const index = decodeBackupPart(chunkIndex, await readIndex(store, { name, bytes }), name)
       return { word, bytes, index }
     })
     chunks.push(...(await Promise.all(some)))
@@ -108,22 +121,22 @@ async function readChunks(store: Reading, folder: string, listed: readonly Liste
 }
 
 /** Returns a predecessor that a chunk names but that is not in `chunks`. Chunks numbered below `from` are in pages. */
-function missingFrom(chunks: readonly KnownChunk[], from: number): string | undefined {
+function missingFrom(chunks: readonly IndexedChunk[], from: number): string | undefined {
   const there = new Set(chunks.map(({ word }) => word))
   for (const { index } of chunks) {
     const { previous } = index
     if (previous === null || there.has(previous)) continue
-    if ((parseWord(previous)?.number ?? 0) >= from) return previous
+    if ((parseChunkId(previous)?.number ?? 0) >= from) return previous
   }
   return undefined
 }
 
 /** Returns the longest chain that follows `before`. `chunks` must be sorted by name. */
-function chainAfter(before: string | null, chunks: readonly KnownChunk[]): readonly KnownChunk[] {
+function chainAfter(before: string | null, chunks: readonly IndexedChunk[]): readonly IndexedChunk[] {
   const byWord = new Map(chunks.map((chunk) => [chunk.word, chunk]))
-  let longest: KnownChunk[] = []
+  let longest: IndexedChunk[] = []
   for (const last of chunks) {
-    const chain: KnownChunk[] = []
+    const chain: IndexedChunk[] = []
     let word: string | null = last.word
     for (let chunk = byWord.get(word); chunk !== undefined;) {
       chain.push(chunk)

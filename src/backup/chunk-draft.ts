@@ -6,11 +6,11 @@ import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type PartPlace } from './chunk-index.ts'
-import { objectEnd } from './object-end.ts'
+import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type ChunkByteRange } from './chunk-index.ts'
+import { encodeBackupTrailer } from './object-end.ts'
 
 /** The data that one fetch returned for one partition. */
-export interface TakenPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
+export interface FetchedPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
   readonly topicId: string
   /** Complete record batches. Empty if only the log start offset moved. */
   readonly batches: Uint8Array
@@ -21,8 +21,8 @@ interface DraftPiece {
   readonly batches: Uint8Array[]
 }
 
-export type StatePlaces = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets'>
-export type NewStateParts = { readonly [Part in keyof StatePlaces]?: Uint8Array } & Partial<
+export type ClusterStateLocations = Pick<ChunkIndex, 'metadata' | 'secrets' | 'offsets'>
+export type ClusterStateUpdate = { readonly [Part in keyof ClusterStateLocations]?: Uint8Array } & Partial<
   Pick<ChunkIndex, 'topicDefaults' | 'hasShareGroups' | 'deletedTopics'>
 >
 
@@ -46,7 +46,7 @@ export class ChunkDraft {
     return this.#topics.size === 0
   }
 
-  take({ topicId, batches, ...taken }: TakenPiece): void {
+  take({ topicId, batches, ...taken }: FetchedPiece): void {
     const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, DraftPiece[]>())
     const pieces = getOrInsert(partitions, taken.partition, () => [])
     const last = pieces.at(-1)
@@ -74,7 +74,7 @@ export class ChunkDraft {
    */
   seal(
     word: string,
-    state: { readonly before: StatePlaces; readonly parts: NewStateParts },
+    state: { readonly before: ClusterStateLocations; readonly parts: ClusterStateUpdate },
     facts: Pick<ChunkIndex, 'clusterId' | 'previous' | 'writtenMs' | 'upToMs' | 'topicDefaults'>,
   ): SealedChunk {
     const body = new JoinedBody()
@@ -86,7 +86,7 @@ export class ChunkDraft {
         return { ...piece, at, bytes: body.bytes - at }
       }),
     }))
-    const placed = (part: keyof StatePlaces): PartPlace | null => {
+    const placed = (part: keyof ClusterStateLocations): ChunkByteRange | null => {
       const content = state.parts[part]
       if (content === undefined) return state.before[part]
       const at = body.bytes
@@ -103,7 +103,7 @@ export class ChunkDraft {
     }
     const encodedIndex = encodeChunkIndex(index)
     body.add(encodedIndex)
-    body.add(objectEnd(encodedIndex))
+    body.add(encodeBackupTrailer(encodedIndex))
     return { body, index, encodedIndex }
   }
 }
@@ -129,7 +129,7 @@ export class JoinedBody implements ObjectBody {
   read({ from, to }: ByteRange): Promise<readonly Uint8Array[]> {
     assert(from >= 0 && from <= to && to <= this.#bytes, () => `${from} to ${to} of ${this.#bytes}`)
     const parts: Uint8Array[] = []
-    for (let i = this.#holding(from); i < this.#chunks.length; i++) {
+    for (let i = this.#indexAt(from); i < this.#chunks.length; i++) {
       const start = this.#starts[i]!
       if (start >= to) break
       parts.push(this.#chunks[i]!.subarray(Math.max(0, from - start), to - start))
@@ -138,7 +138,7 @@ export class JoinedBody implements ObjectBody {
   }
 
   /** Returns the index of the last array that starts at or before `at`. */
-  #holding(at: number): number {
+  #indexAt(at: number): number {
     return Math.max(0, partitionPoint(this.#starts.length, (i) => this.#starts[i]! <= at) - 1)
   }
 }

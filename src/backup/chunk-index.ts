@@ -83,7 +83,7 @@ export const chunkIndex = versioned({
 
 export type ChunkIndex = ValueOf<typeof chunkIndex>
 export type RecordPiece = ChunkIndex['topics'][number]['pieces'][number]
-export type PartPlace = NonNullable<ChunkIndex['metadata']>
+export type ChunkByteRange = NonNullable<ChunkIndex['metadata']>
 
 /** Encodes the index in the oldest version that can represent it. */
 export function encodeChunkIndex(index: ChunkIndex): Uint8Array {

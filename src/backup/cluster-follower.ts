@@ -4,51 +4,57 @@ import type { Cluster, ClusterInfo, NodeInfo, TopicInfo } from '../client/cluste
 import type { Logger, Timer } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { placeKey } from '../client/consumer/fetch-session.ts'
-import { type Followed, NodeReader, type ReaderHost } from './node-reader.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
+import { type FetchablePartition, NodeReader, type NodeReaderHost } from './node-reader.ts'
 
 /** The delay between metadata refreshes while a partition has no known leader. */
-const LOOK_MS = 200
+const LEADER_REFRESH_MS = 200
 /** How long partitions may be leaderless before a warning is logged. Longer than an election takes. */
-const WAIT_MS = 10_000
+const LEADERLESS_WARN_MS = 10_000
 const LOG_INTERVAL_MS = 60_000
 /** With more topics than this, the Metadata request asks for all topics instead of naming them. */
 const NAMES_MAX = 500
 
-type FollowerOptions<P extends Followed> = Omit<ReaderHost<P>, 'quietLog' | 'lost'> & { readonly log: Logger }
+type FollowerOptions<P extends FetchablePartition> = Omit<NodeReaderHost<P>, 'quietLog' | 'lost'> & {
+  readonly log: Logger
+}
 
-export class ClusterFollower<P extends Followed> {
+export class ClusterFollower<P extends FetchablePartition> {
   readonly #cluster: Cluster
-  readonly #host: ReaderHost<P>
+  readonly #host: NodeReaderHost<P>
   readonly #partitions = new Map<string, P>()
   readonly #readers = new Map<number, NodeReader<P>>()
   #leaderless = new Set<P>()
   readonly #quietLog: QuietLog
   /** Since when at least one partition has continuously been without a leader. */
   #waitSinceMs: number | undefined
-  #look: Timer | undefined
-  #isLooking = false
+  #refreshTimer: Timer | undefined
+  #isRefreshing = false
   #isClosed = false
 
   constructor(options: FollowerOptions<P>) {
     this.#cluster = options.cluster
     const { clock } = options.cluster.env
     this.#quietLog = new QuietLog({ clock, log: options.log, intervalMs: LOG_INTERVAL_MS })
-    this.#host = { ...options, quietLog: this.#quietLog, lost: (partitions) => this.#lost(partitions, LOOK_MS) }
+    this.#host = {
+      ...options,
+      quietLog: this.#quietLog,
+      lost: (partitions) => this.#markLeaderless(partitions, LEADER_REFRESH_MS),
+    }
   }
 
-  /** By `placeKey`. */
+  /** By `fetchPositionKey`. */
   get partitions(): ReadonlyMap<string, P> {
     return this.#partitions
   }
 
   add(partition: P): void {
-    this.#partitions.set(placeKey(partition), partition)
-    this.#lost([partition], 0)
+    this.#partitions.set(fetchPositionKey(partition), partition)
+    this.#markLeaderless([partition], 0)
   }
 
   remove(partition: P): void {
-    const key = placeKey(partition)
+    const key = fetchPositionKey(partition)
     if (this.#partitions.get(key) !== partition) return
     this.#partitions.delete(key)
     this.#leaderless.delete(partition)
@@ -57,47 +63,47 @@ export class ClusterFollower<P extends Followed> {
 
   close(): void {
     this.#isClosed = true
-    this.#look?.cancel()
+    this.#refreshTimer?.cancel()
     for (const reader of this.#readers.values()) reader.close()
   }
 
-  #lost(partitions: readonly P[], lookInMs: number): void {
+  #markLeaderless(partitions: readonly P[], lookInMs: number): void {
     for (const partition of partitions) {
-      if (this.#partitions.get(placeKey(partition)) === partition) this.#leaderless.add(partition)
+      if (this.#partitions.get(fetchPositionKey(partition)) === partition) this.#leaderless.add(partition)
     }
-    this.#lookSoon(lookInMs)
+    this.#scheduleRefresh(lookInMs)
   }
 
-  #lookSoon(delayMs: number): void {
-    if (this.#leaderless.size === 0 || this.#isLooking || this.#isClosed) return
-    this.#isLooking = true
-    this.#look = this.#cluster.env.timers.after(delayMs, () => {
+  #scheduleRefresh(delayMs: number): void {
+    if (this.#leaderless.size === 0 || this.#isRefreshing || this.#isClosed) return
+    this.#isRefreshing = true
+    this.#refreshTimer = this.#cluster.env.timers.after(delayMs, () => {
       const names = [...new Set([...this.#leaderless].map(({ topic }) => topic))]
       const looked = (found?: ClusterInfo): void => {
-        this.#isLooking = false
+        this.#isRefreshing = false
         if (this.#isClosed) return
-        this.#checkRights(found?.topics ?? [])
+        this.#reportUnauthorized(found?.topics ?? [])
         this.#assign()
-        this.#sayWhoWaits()
-        this.#lookSoon(LOOK_MS)
+        this.#warnIfLeaderless()
+        this.#scheduleRefresh(LEADER_REFRESH_MS)
       }
       // If no broker responds, the leaders stay unknown and the refresh is retried.
       this.#cluster.refresh(names.length > NAMES_MAX ? 'all' : names).then(looked, () => looked())
     })
   }
 
-  #checkRights(topics: readonly TopicInfo[]): void {
+  #reportUnauthorized(topics: readonly TopicInfo[]): void {
     for (const { name, errorCode } of topics) {
       if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.#host.unauthorized(name)
     }
   }
 
-  #sayWhoWaits(): void {
+  #warnIfLeaderless(): void {
     const waiting = [...this.#leaderless].filter(({ waitingFor }) => waitingFor === undefined)
     const [first] = waiting
     const nowMs = this.#cluster.env.clock.monotonicMs()
     if (first === undefined) this.#waitSinceMs = undefined
-    else if (nowMs - (this.#waitSinceMs ??= nowMs) >= WAIT_MS) {
+    else if (nowMs - (this.#waitSinceMs ??= nowMs) >= LEADERLESS_WARN_MS) {
       const partitions = waiting.length
       this.#quietLog.warn(`the ${this.#host.job} is waiting for partitions that have no leader`, {
         partitions,

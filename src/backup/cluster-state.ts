@@ -5,20 +5,20 @@ import { crc32c } from '../base/crc32c.ts'
 import { asOffset } from '../base/brand.ts'
 import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
-import type { CommittedOfGroup } from '../client/admin/all-offsets.ts'
+import type { GroupCommittedOffsets } from '../client/admin/all-offsets.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from '../controller/metadata/metadata-state.ts'
 import type { MetadataRecord } from '../controller/metadata/metadata-records.ts'
 import { recordsOfSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import type { Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { SEAL_RANDOM_BYTES, type Sealer } from '../security/sealed.ts'
+import { SEAL_RANDOM_BYTES, type SecretSealer } from '../security/sealed.ts'
 import { offsetsOfGroup, type OffsetsOfGroup } from './chunk-index.ts'
-import type { NewStateParts } from './chunk-draft.ts'
-import { decodePart, damaged } from './object-end.ts'
+import type { ClusterStateUpdate } from './chunk-draft.ts'
+import { decodeBackupPart, corruptBackupError } from './object-end.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
-export interface CopiedState {
+export interface ClusterMetadataCopy {
   readonly clusterId: string
   /** The offset in the metadata log that this state reflects. */
   readonly offset: number
@@ -32,11 +32,14 @@ export interface CopiedState {
 /** Provides the cluster metadata that the Kafka protocol does not expose. */
 export interface MetadataSource {
   /** Returns undefined if nothing has changed since offset `after`. Includes the secrets if `secrets` is set. */
-  read(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedState | undefined>
+  read(options: {
+    readonly after: number | undefined
+    readonly secrets: boolean
+  }): Promise<ClusterMetadataCopy | undefined>
 }
 
 /** The encryption context of the secrets. It names the cluster, so another cluster's secrets are rejected. */
-export const sealedFor = (clusterId: string): string => `chronik backup ${clusterId}`
+export const secretsEncryptionContext = (clusterId: string): string => `chronik backup ${clusterId}`
 
 export interface EncodedOffsets {
   readonly bytes: Uint8Array
@@ -45,7 +48,7 @@ export interface EncodedOffsets {
 
 /** Encodes the groups' offsets for a chunk. `topicIds` maps topic names to ids. */
 export function encodeOffsets(
-  groups: readonly CommittedOfGroup[],
+  groups: readonly GroupCommittedOffsets[],
   topicIds: ReadonlyMap<string, string>,
 ): EncodedOffsets {
   const encoded = groups.flatMap((group) => {
@@ -61,15 +64,15 @@ export function encodeOffsets(
   }
 }
 
-export class StateParts {
-  readonly #sealer: Sealer | undefined
+export class PendingClusterState {
+  readonly #sealer: SecretSealer | undefined
   readonly #random: Random
   readonly #written = new Map<string, string>()
   /** The ids of deleted topics, as the cluster last reported them. */
   #deletedTopics: ReadonlySet<string> = new Set()
-  #parts: { -readonly [Part in keyof NewStateParts]: NewStateParts[Part] } = {}
+  #parts: { -readonly [Part in keyof ClusterStateUpdate]: ClusterStateUpdate[Part] } = {}
 
-  constructor(sealer: Sealer | undefined, random: Random) {
+  constructor(sealer: SecretSealer | undefined, random: Random) {
     this.#sealer = sealer
     this.#random = random
   }
@@ -78,7 +81,7 @@ export class StateParts {
     return Object.keys(this.#parts).length === 0
   }
 
-  takeMetadata({ clusterId, open, secret, deletedTopics = [] }: CopiedState): void {
+  takeMetadata({ clusterId, open, secret, deletedTopics = [] }: ClusterMetadataCopy): void {
     const added = deletedTopics.filter((id) => !this.#deletedTopics.has(id))
     if (added.length > 0) this.#parts.deletedTopics = [...(this.#parts.deletedTopics ?? []), ...added]
     this.#deletedTopics = new Set(deletedTopics)
@@ -86,7 +89,7 @@ export class StateParts {
     if (this.#sealer === undefined || secret === undefined) return
     if (!this.#isNew('secrets', secret)) return
     const random = this.#random.bytes(SEAL_RANDOM_BYTES)
-    this.#parts.secrets = this.#sealer.seal(secret, sealedFor(clusterId), random)
+    this.#parts.secrets = this.#sealer.seal(secret, secretsEncryptionContext(clusterId), random)
   }
 
   takeOffsets({ bytes, hasShareGroups }: EncodedOffsets): void {
@@ -103,7 +106,7 @@ export class StateParts {
   }
 
   /** Returns the parts that need to be written, and clears them. */
-  give(): NewStateParts {
+  drain(): ClusterStateUpdate {
     const parts = this.#parts
     this.#parts = {}
     return parts
@@ -120,12 +123,12 @@ export class StateParts {
 const LENGTH_BYTES = 4
 
 /** Decodes the groups' offsets. `name` is the object that holds them, for error messages. Throws ObjectStoreError. */
-export function* offsetsIn(bytes: Uint8Array, name: string): Generator<OffsetsOfGroup> {
+export function* decodeBackupOffsets(bytes: Uint8Array, name: string): Generator<OffsetsOfGroup> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   for (let at = 0; at < bytes.length;) {
     const end = at + LENGTH_BYTES + (at + LENGTH_BYTES > bytes.length ? 0 : view.getUint32(at))
-    if (end > bytes.length || at + LENGTH_BYTES > bytes.length) throw damaged(name)
-    yield decodePart(offsetsOfGroup, bytes.subarray(at + LENGTH_BYTES, end), name)
+    if (end > bytes.length || at + LENGTH_BYTES > bytes.length) throw corruptBackupError(name)
+    yield decodeBackupPart(offsetsOfGroup, bytes.subarray(at + LENGTH_BYTES, end), name)
     at = end
   }
 }
@@ -134,7 +137,7 @@ export function* offsetsIn(bytes: Uint8Array, name: string): Generator<OffsetsOf
 export class LaterMetadata extends Failure {}
 
 /** Rebuilds the metadata state from its snapshot parts. Throws LaterMetadata. */
-export function metadataFrom(parts: readonly Uint8Array[]): MetadataState {
+export function metadataFromSnapshotParts(parts: readonly Uint8Array[]): MetadataState {
   return applyMetadata(EMPTY_METADATA, parts.flatMap(recordsIn), asOffset(0))
 }
 

@@ -10,7 +10,7 @@ const RETRY_MS = 500
 /** Poll rarely after a denial, because each one adds a line to the node's audit log. */
 const REFUSED_POLL_MS = 600_000
 
-export interface DefaultsWatchOptions {
+export interface TopicDefaultsPollerOptions {
   readonly cluster: Cluster
   readonly log: Logger
   /** Receives the defaults, or null if the cluster refuses to describe them. */
@@ -18,8 +18,8 @@ export interface DefaultsWatchOptions {
   failed(error: unknown): void
 }
 
-export class DefaultsWatch {
-  readonly #options: DefaultsWatchOptions
+export class TopicDefaultsPoller {
+  readonly #options: TopicDefaultsPollerOptions
   /** By node id. A node that is down keeps its last response. */
   readonly #known = new Map<number, TopicDefaults>()
   readonly #pending = new Set<number>()
@@ -28,7 +28,7 @@ export class DefaultsWatch {
   #refusedUntilMs = -Infinity
   #isClosed = false
 
-  constructor(options: DefaultsWatchOptions) {
+  constructor(options: TopicDefaultsPollerOptions) {
     this.#options = options
   }
 
@@ -45,7 +45,7 @@ export class DefaultsWatch {
       .refresh([])
       .then(({ nodes }) => {
         // Not awaited: a node that hangs must not delay the others.
-        for (const node of nodes) if (!this.#pending.has(node.id)) void this.#ask(node)
+        for (const node of nodes) if (!this.#pending.has(node.id)) void this.#pollNode(node)
       })
       .catch((error: unknown) => this.#failed(error))
       .finally(next)
@@ -56,7 +56,7 @@ export class DefaultsWatch {
     this.#timer?.cancel()
   }
 
-  async #ask(node: NodeInfo): Promise<void> {
+  async #pollNode(node: NodeInfo): Promise<void> {
     this.#pending.add(node.id)
     try {
       this.#known.set(node.id, await readTopicDefaults(this.#options.cluster, node))

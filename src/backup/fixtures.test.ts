@@ -16,10 +16,10 @@ import { peekVersion } from '../protocol/message.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { ATTRIBUTES_AT, CONTROL_BIT, putInt16, TRANSACTIONAL_BIT } from '../records/batch-header.ts'
 import { setProducer } from '../records/rewrite.ts'
-import { Sealer } from '../security/sealed.ts'
-import type { TakenPiece } from './chunk-draft.ts'
-import { encodeOffsets, StateParts } from './cluster-state.ts'
-import { indexIn } from './object-end.ts'
+import { SecretSealer } from '../security/sealed.ts'
+import type { FetchedPiece } from './chunk-draft.ts'
+import { encodeOffsets, PendingClusterState } from './cluster-state.ts'
+import { indexFromObjectTail } from './object-end.ts'
 import { OpenBackup } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
 import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
@@ -67,7 +67,7 @@ const SHARE_GROUP = {
 }
 
 /** A transactional batch with one offset, for partition 0. The backup reads only the batch header. */
-function transactional(offset: number, producerId: number, bits = 0): TakenPiece {
+function transactional(offset: number, producerId: number, bits = 0): FetchedPiece {
   const piece = pieceOf(offset, offset + 1)
   putInt16(piece.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT | bits)
   setProducer(piece.batches, 0, { producerId, producerEpoch: 0, baseSequence: 0 })
@@ -77,7 +77,7 @@ function transactional(offset: number, producerId: number, bits = 0): TakenPiece
 async function write(store: ObjectStore): Promise<void> {
   const env = writerEnv()
   const state = RECORDS.reduce(applyRecord, EMPTY_METADATA)
-  const parts = new StateParts(new Sealer(KEY), env.random)
+  const parts = new PendingClusterState(new SecretSealer(KEY), env.random)
   parts.takeMetadata({
     clusterId: CLUSTER_ID,
     offset: 1,
@@ -88,7 +88,7 @@ async function write(store: ObjectStore): Promise<void> {
   parts.takeOffsets(encodeOffsets(GROUPS, new Map()))
   parts.takeTopicDefaults(DEFAULTS)
   const writer = await openWriter(store, { env, pageChunks: 2, clusterId: CLUSTER_ID })
-  await writeChunk(writer, [pieceOf(0, 4), pieceOf(5, 9, { partition: 1, logStart: 5 })], { parts: parts.give() })
+  await writeChunk(writer, [pieceOf(0, 4), pieceOf(5, 9, { partition: 1, logStart: 5 })], { parts: parts.drain() })
   await writeChunk(writer, [pieceOf(4, 5)])
   await writeChunk(writer, [pieceOf(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
   const ended = [transactional(5, 7), transactional(6, 8), transactional(7, 7, CONTROL_BIT)]
@@ -96,7 +96,7 @@ async function write(store: ObjectStore): Promise<void> {
   await writeChunk(await openWriter(store, { env }), ended, { upToMs: 6 })
   parts.takeOffsets(encodeOffsets([SHARE_GROUP], new Map([['orders', TOPIC_ID]])))
   const next = await openWriter(store, { env, pageChunks: 2 })
-  await writeChunk(next, [], { parts: parts.give(), upToMs: 7 })
+  await writeChunk(next, [], { parts: parts.drain(), upToMs: 7 })
 }
 
 const wanted = process.env['CHRONIK_WRITE_FIXTURE'] ?? ''
@@ -116,13 +116,13 @@ for (const name of ['backup-v0', 'backup-v0-topic-defaults']) {
     assert.ok(backup !== undefined)
     assert.deepEqual([backup.clusterId, backup.upToMs], [CLUSTER_ID, 5])
     assert.deepEqual(backup.topicDefaults, name === 'backup-v0' ? undefined : DEFAULTS)
-    const verified = await verifyBackup(store, backup, { sealer: new Sealer(KEY) })
+    const verified = await verifyBackup(store, backup, { sealer: new SecretSealer(KEY) })
     const { chunks, partitions, topics, groups, users, problems } = verified
     assert.deepEqual(
       { chunks, partitions, topics, groups, users, problems },
       { chunks: 3, partitions: 2, topics: 1, groups: 1, users: 1, problems: [] },
     )
-    const metadata = await backup.metadata(new Sealer(KEY))
+    const metadata = await backup.metadata(new SecretSealer(KEY))
     assert.equal(metadata.topics.get('orders')?.configs.get('retention.ms'), '5')
     assert.deepEqual(metadata.users.get('alice')?.get('SCRAM-SHA-256')?.storedKey, key(2))
     for await (const group of backup.committedOffsets()) assert.deepEqual(group, GROUPS[0])
@@ -151,7 +151,7 @@ test('the fixture backup-v1 is read, with its transactions and its share group',
     assert.deepEqual(marked, [false, false, true])
     const versions: number[] = []
     for await (const { object } of backup.chunks()) {
-      versions.push(peekVersion(indexIn(await store.get(object), object)))
+      versions.push(peekVersion(indexFromObjectTail(await store.get(object), object)))
     }
     assert.deepEqual(versions, [0, 0, 0, 1, 1], 'only what version 0.2.0 must refuse has version 1')
   }

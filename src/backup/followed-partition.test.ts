@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FetchedPlace } from '../client/consumer/fetch-session.ts'
+import type { SessionFetchResult } from '../client/consumer/fetch-session.ts'
 import { BadBatchError } from '../records/read.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { pieceOf, TOPIC_ID } from './testing/written-backup.ts'
@@ -16,7 +16,7 @@ function answer(
   partition: FollowedPartition,
   bytes: Uint8Array,
   { highWatermark = 0, logStart = 0 } = {},
-): FetchedPlace {
+): SessionFetchResult {
   const place = partition.place(3)
   return { place, errorCode: 0, highWatermark, logStart, isOther: false, bytes }
 }
@@ -61,12 +61,12 @@ test('reaching a high watermark advances upToMs to the time at which that waterm
 
 test('offsets deleted before they were read are counted, except those from before the backup began', () => {
   const fresh = followed()
-  assert.equal(fresh.goOnAt(7), true)
+  assert.equal(fresh.skipToLogStart(7), true)
   const first = fresh.take(answer(fresh, pieceOf(7, 9).batches, { logStart: 7 }), 10)
   assert.deepEqual([first?.from, first?.to, first?.missed], [7, 9, 0])
 
   const known = followed(4)
-  assert.equal(known.goOnAt(7), true)
+  assert.equal(known.skipToLogStart(7), true)
   const next = known.take(answer(known, new Uint8Array(0), { logStart: 7 }), 10)
   assert.deepEqual([next?.from, next?.to, next?.missed, next?.logStart], [7, 7, 3, 7])
   assert.equal(known.take(answer(known, new Uint8Array(0), { logStart: 7 }), 10), undefined)
@@ -74,18 +74,18 @@ test('offsets deleted before they were read are counted, except those from befor
 
 test('a log start offset that came from another topic of the same name is discarded', () => {
   const partition = followed(4)
-  assert.equal(partition.goOnAt(90), true)
+  assert.equal(partition.skipToLogStart(90), true)
   assert.equal(partition.take(answer(partition, new Uint8Array(0), { logStart: 5 }), 10), undefined)
   assert.equal(partition.place(3).offset, 4)
-  partition.goOnAt(5)
+  partition.skipToLogStart(5)
   const piece = partition.take(answer(partition, pieceOf(5, 6).batches, { logStart: 5 }), 10)
   assert.deepEqual([piece?.from, piece?.missed], [5, 1])
 })
 
 test("a log that ends before the backup's position has diverged, and is read again from its start", () => {
   const partition = followed(9)
-  assert.equal(partition.goOnAt(2), false)
-  partition.beginAnew(2)
+  assert.equal(partition.skipToLogStart(2), false)
+  partition.restartAt(2)
   assert.deepEqual([partition.place(3).offset, partition.place(3).lastEpoch], [2, -1])
   const piece = partition.take(answer(partition, pieceOf(2, 4).batches, { logStart: 2 }), 10)
   assert.deepEqual([piece?.from, piece?.to, piece?.missed], [2, 4, 0])

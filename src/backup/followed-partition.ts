@@ -1,7 +1,7 @@
 // The backup's state for one partition: its fetch position, and the time up to which it has read everything.
 
 import { crc32c } from '../base/crc32c.ts'
-import type { FetchedPlace, FetchPlace } from '../client/consumer/fetch-session.ts'
+import type { SessionFetchResult, SessionFetchPosition } from '../client/consumer/fetch-session.ts'
 import {
   ATTRIBUTES_AT,
   crcAt,
@@ -12,24 +12,24 @@ import {
   wholeBatchBytesAt,
 } from '../records/batch-header.ts'
 import { BadBatchError } from '../records/read.ts'
-import type { TakenPiece } from './chunk-draft.ts'
-import type { PositionIn } from './positions.ts'
+import type { FetchedPiece } from './chunk-draft.ts'
+import type { BackupPosition } from './positions.ts'
 
 const NO_EPOCH = -1
-const NOTHING: PositionIn = { next: 0, lastEpoch: NO_EPOCH, logStart: 0 }
+const NOTHING: BackupPosition = { next: 0, lastEpoch: NO_EPOCH, logStart: 0 }
 
-export interface PartitionOf {
+export interface FollowedPartitionId {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
 }
 
 /** All times are on the monotonic clock. */
-export class FollowedPartition implements PartitionOf {
+export class FollowedPartition implements FollowedPartitionId {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
-  #position: PositionIn
+  #position: BackupPosition
   /** True while the backup has nothing of this partition, so records deleted earlier do not count as missed. */
   #isNew: boolean
   /** How many offsets were deleted before they were read. Reported with the next piece. */
@@ -40,7 +40,7 @@ export class FollowedPartition implements PartitionOf {
    * The previous position, kept while the new log start is unconfirmed: it was looked up by topic name, which may now be another
    * topic's.
    */
-  #before: { readonly position: PositionIn; readonly missed: number } | undefined
+  #before: { readonly position: BackupPosition; readonly missed: number } | undefined
   /** The high watermark in the last fetch response, or Infinity before the first. */
   #highWatermark = Infinity
   /** Once `offset` is reached, every record acknowledged before `atMs` has been read. */
@@ -54,7 +54,7 @@ export class FollowedPartition implements PartitionOf {
   fetchedMs: number | undefined
 
   /** `position` is undefined if the backup has nothing of the partition. At `sinceMs` it was empty or had been read completely. */
-  constructor(of: PartitionOf, position: PositionIn | undefined, sinceMs: number) {
+  constructor(of: FollowedPartitionId, position: BackupPosition | undefined, sinceMs: number) {
     this.topic = of.topic
     this.topicId = of.topicId
     this.partition = of.partition
@@ -77,14 +77,14 @@ export class FollowedPartition implements PartitionOf {
     return nowMs - (this.#failingSinceMs ??= nowMs)
   }
 
-  place(leaderEpoch: number): FetchPlace {
+  place(leaderEpoch: number): SessionFetchPosition {
     const { topicId, partition } = this
     const { next: offset, lastEpoch } = this.#position
     return { topicId, partition, offset, lastEpoch, leaderEpoch }
   }
 
   /** Processes a successful fetch response. Returns the new data, or undefined if there is none. Throws BadBatchError. */
-  take({ highWatermark, logStart, bytes }: FetchedPlace, askedMs: number): TakenPiece | undefined {
+  take({ highWatermark, logStart, bytes }: SessionFetchResult, askedMs: number): FetchedPiece | undefined {
     const { next: from } = this.#position
     this.#failingSinceMs = undefined
     this.waitingFor = undefined
@@ -126,7 +126,7 @@ export class FollowedPartition implements PartitionOf {
   }
 
   /** Handles an out-of-range offset by skipping to `logStart`. Returns false if the log ends before the position, so it has diverged. */
-  goOnAt(logStart: number): boolean {
+  skipToLogStart(logStart: number): boolean {
     const { next } = this.#position
     if (!this.#isNew && logStart <= next) return false
     this.#before ??= { position: this.#position, missed: this.#missed }
@@ -137,7 +137,7 @@ export class FollowedPartition implements PartitionOf {
   }
 
   /** Restarts at `logStart` after the cluster accepted data loss. The records fetched from now on replace those read before. */
-  beginAnew(logStart: number): void {
+  restartAt(logStart: number): void {
     this.#position = { next: logStart, lastEpoch: NO_EPOCH, logStart }
     this.#highWatermark = Infinity
     this.#goal = undefined
@@ -145,13 +145,13 @@ export class FollowedPartition implements PartitionOf {
   }
 }
 
-interface Scanned extends Pick<PositionIn, 'next' | 'lastEpoch'> {
+interface Scanned extends Pick<BackupPosition, 'next' | 'lastEpoch'> {
   /** The total size of the complete batches, in bytes. */
   readonly length: number
   readonly maxTimestampMs: number
 }
 
-function scan(bytes: Uint8Array, from: PositionIn): Scanned {
+function scan(bytes: Uint8Array, from: BackupPosition): Scanned {
   let { next, lastEpoch } = from
   let maxTimestampMs = NO_TIMESTAMP
   let at = 0

@@ -1,25 +1,29 @@
 // Lists the objects and folders of a backup, following the store's pagination.
 
 import type { ListedObject, ObjectStore } from '../objects/object-store.ts'
-import { beforeNumber, type ObjectWord, parseWord } from './names.ts'
+import { listKeyBeforeChunk, type ParsedChunkId, parseChunkId } from './names.ts'
 
-export interface ListedWord extends ObjectWord {
+export interface ListedChunkId extends ParsedChunkId {
   readonly bytes: number
 }
 
 /** Lists the chunks or pages in `folder` in order, starting at sequence number `from`. */
-export async function listWords(store: Pick<ObjectStore, 'list'>, folder: string, from = 0): Promise<ListedWord[]> {
-  const words: ListedWord[] = []
-  const after = from === 0 ? '' : `${folder}${beforeNumber(from)}`
-  for await (const { name, bytes } of listAll(store, folder, after)) {
-    const word = parseWord(name.slice(folder.length))
+export async function listChunkIds(
+  store: Pick<ObjectStore, 'list'>,
+  folder: string,
+  from = 0,
+): Promise<ListedChunkId[]> {
+  const words: ListedChunkId[] = []
+  const after = from === 0 ? '' : `${folder}${listKeyBeforeChunk(from)}`
+  for await (const { name, bytes } of listAllObjects(store, folder, after)) {
+    const word = parseChunkId(name.slice(folder.length))
     // Some stores start the listing earlier than requested.
     if (word !== undefined && word.number >= from) words.push({ ...word, bytes })
   }
   return words.toSorted((a, b) => (a.word < b.word ? -1 : 1))
 }
 
-export async function* listAll(
+export async function* listAllObjects(
   store: Pick<ObjectStore, 'list'>,
   prefix: string,
   after = '',
@@ -52,7 +56,7 @@ export async function listFolders(store: Pick<ObjectStore, 'list'>, parent: stri
 
 async function listFoldersByName(store: Pick<ObjectStore, 'list'>, parent: string): Promise<readonly string[]> {
   const folders = new Set<string>()
-  for await (const { name } of listAll(store, parent)) {
+  for await (const { name } of listAllObjects(store, parent)) {
     const folder = folderIn(name, parent)
     if (folder !== undefined) folders.add(folder)
   }

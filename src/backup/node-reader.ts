@@ -2,15 +2,15 @@
 
 import {
   FetchSession,
-  type FetchedPlace,
-  type FetchPlace,
-  isSamePlace,
-  placeKey,
+  type SessionFetchResult,
+  type SessionFetchPosition,
+  isSameFetchPosition,
+  fetchPositionKey,
 } from '../client/consumer/fetch-session.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
-import { askOffsets, EARLIEST, LATEST } from '../client/partition-offsets.ts'
+import { requestListOffsets, EARLIEST, LATEST } from '../client/partition-offsets.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { sleepFor } from '../env/retry.ts'
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts'
@@ -22,14 +22,14 @@ const FAILING_MS = 10_000
 const STORAGE_HINT = '; if it is tiered, run "chronik tier check"'
 
 /** A partition with its read position. Times are on the monotonic clock. */
-export interface Followed {
+export interface FetchablePartition {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
   readonly name: string
   /** Set if the host knows, and reports, why the partition can't be read. */
   readonly waitingFor?: string | undefined
-  place(leaderEpoch: number): FetchPlace
+  place(leaderEpoch: number): SessionFetchPosition
   /** Called when a fetch sent at `askedMs` returned nothing new for the partition. */
   caughtUp(askedMs: number): void
   /** Records a failed fetch. Returns how long all fetches have been failing. */
@@ -38,14 +38,14 @@ export interface Followed {
 
 export class UnreadablePartition extends Error {
   override readonly name = 'UnreadablePartition'
-  readonly partition: Followed
-  constructor(partition: Followed, message: string) {
+  readonly partition: FetchablePartition
+  constructor(partition: FetchablePartition, message: string) {
     super(message)
     this.partition = partition
   }
 }
 
-export interface ReaderHost<P extends Followed> {
+export interface NodeReaderHost<P extends FetchablePartition> {
   /** Names the job in log messages. */
   readonly job: 'backup' | 'link'
   readonly limits: Parameters<FetchSession['fetch']>[1]
@@ -59,7 +59,7 @@ export interface ReaderHost<P extends Followed> {
    * Receives a partition's successful fetch result. `askedMs` is when the fetch was sent, or -Infinity while the leader's high
    * watermark may be stale. Throws BadBatchError.
    */
-  take(partition: P, fetched: FetchedPlace, askedMs: number): void
+  take(partition: P, fetched: SessionFetchResult, askedMs: number): void
   /**
    * Called when the fetch offset is outside the leader's log, which starts at `logStart`. Return false to retry after a metadata
    * refresh.
@@ -72,7 +72,7 @@ export interface ReaderHost<P extends Followed> {
   failed(error: unknown): void
 }
 
-interface Led<P> {
+interface LedPartition<P> {
   readonly partition: P
   readonly epoch: number
   /**
@@ -82,11 +82,11 @@ interface Led<P> {
   isSure: boolean
 }
 
-export class NodeReader<P extends Followed> {
-  readonly #host: ReaderHost<P>
+export class NodeReader<P extends FetchablePartition> {
+  readonly #host: NodeReaderHost<P>
   readonly #node: NodeInfo
-  readonly #led = new Map<string, Led<P>>()
-  readonly #places = new Map<string, FetchPlace>()
+  readonly #led = new Map<string, LedPartition<P>>()
+  readonly #places = new Map<string, SessionFetchPosition>()
   /** Partitions dropped since the last fetch, which the fetch session therefore still contains. */
   readonly #dropped = new Map<string, P>()
   #lane: RequestLane
@@ -96,7 +96,7 @@ export class NodeReader<P extends Followed> {
   #isRunning = false
   #isClosed = false
 
-  constructor(host: ReaderHost<P>, node: NodeInfo) {
+  constructor(host: NodeReaderHost<P>, node: NodeInfo) {
     this.#host = host
     this.#node = node
     this.#lane = host.cluster.openLane()
@@ -104,7 +104,7 @@ export class NodeReader<P extends Followed> {
   }
 
   leads(partition: P, epoch: number): void {
-    const key = placeKey(partition)
+    const key = fetchPositionKey(partition)
     if (this.#led.get(key)?.epoch === epoch) return
     this.#led.set(key, { partition, epoch, isSure: false })
     this.#places.set(key, partition.place(epoch))
@@ -116,7 +116,7 @@ export class NodeReader<P extends Followed> {
   }
 
   drop(partition: P): void {
-    const key = placeKey(partition)
+    const key = fetchPositionKey(partition)
     if (this.#led.get(key)?.partition !== partition) return
     this.#led.delete(key)
     if (!this.#dropped.has(key)) this.#dropped.set(key, partition)
@@ -127,7 +127,7 @@ export class NodeReader<P extends Followed> {
   close(): void {
     this.#isClosed = true
     this.#host.cluster.closeLane(this.#lane)
-    this.#lose([...this.#led.values()])
+    this.#handBack([...this.#led.values()])
   }
 
   async #run(): Promise<void> {
@@ -136,11 +136,11 @@ export class NodeReader<P extends Followed> {
       await this.#host.room()
       if (this.#isClosed) break
       try {
-        await this.#turn()
+        await this.#fetchRound()
       } catch (error) {
         if (this.#isClosed) break
         if (!isTransient(error)) this.#host.failed(error)
-        this.#giveUp()
+        this.#reconnect()
         await sleepFor(this.#host.cluster.env.timers, RETRY_MS)
       }
     }
@@ -148,21 +148,21 @@ export class NodeReader<P extends Followed> {
   }
 
   /** Reconnects and hands all partitions back, because leadership may have moved and the connection may be hung. */
-  #giveUp(): void {
+  #reconnect(): void {
     const { cluster } = this.#host
     cluster.closeLane(this.#lane)
     this.#lane = cluster.openLane()
     this.#session = new FetchSession(cluster, { node: this.#node, lane: this.#lane })
-    this.#lose([...this.#led.values()])
+    this.#handBack([...this.#led.values()])
   }
 
-  #lose(led: readonly Led<P>[]): void {
+  #handBack(led: readonly LedPartition<P>[]): void {
     for (const { partition } of led) this.drop(partition)
     if (led.length > 0) this.#host.lost(led.map(({ partition }) => partition))
   }
 
   /** Runs one fetch round over all partitions. Fails as soon as leadership has moved, even if the node never responds. */
-  async #turn(): Promise<void> {
+  async #fetchRound(): Promise<void> {
     const { promise: moved, reject } = Promise.withResolvers<never>()
     moved.catch(() => undefined)
     const unwatch = watchLeaders(this.#host.cluster, this.#node, {
@@ -170,28 +170,32 @@ export class NodeReader<P extends Followed> {
       moved: () => reject(new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'fetch')),
       answerMs: this.#host.limits.fetchWaitMs,
     })
-    const unlessMoved: Answered = (answer) => {
+    const unlessMoved: AwaitResponse = (answer) => {
       // The response may reject after the race is over.
       answer.catch(() => undefined)
       return Promise.race([answer, moved])
     }
     try {
       const unsure = [...this.#led.values()].filter(({ isSure }) => !isSure)
-      for (const led of (await this.#ask(unsure, LATEST, unlessMoved)).keys()) led.isSure = true
+      for (const led of (await this.#listOffsets(unsure, LATEST, unlessMoved)).keys()) led.isSure = true
       const outOfRange = await this.#fetch(unlessMoved)
-      this.#beginAgain(await this.#ask(outOfRange, EARLIEST, unlessMoved))
+      this.#resetOutOfRange(await this.#listOffsets(outOfRange, EARLIEST, unlessMoved))
     } finally {
       unwatch()
     }
   }
 
   /** Sends ListOffsets. Partitions that return an error are left out, because the next fetch reports the cause. */
-  async #ask(wanted: readonly Led<P>[], timestamp: number, answered: Answered): Promise<Map<Led<P>, number>> {
+  async #listOffsets(
+    wanted: readonly LedPartition<P>[],
+    timestamp: number,
+    answered: AwaitResponse,
+  ): Promise<Map<LedPartition<P>, number>> {
     if (wanted.length === 0) return new Map()
     const byName = new Map(wanted.map((led) => [led.partition.name, led]))
     const asked = wanted.map(({ partition: { topic, partition } }) => ({ topic, partition, timestamp }))
-    const found = new Map<Led<P>, number>()
-    for (const answer of await answered(askOffsets(this.#host.cluster, this.#node, asked))) {
+    const found = new Map<LedPartition<P>, number>()
+    for (const answer of await answered(requestListOffsets(this.#host.cluster, this.#node, asked))) {
       const led = byName.get(`${answer.topic}-${answer.partition}`)
       if (led !== undefined && answer.errorCode === 0) found.set(led, answer.offset)
     }
@@ -199,20 +203,20 @@ export class NodeReader<P extends Followed> {
   }
 
   /** Fetches once. Returns the partitions whose fetch offset is out of range. */
-  async #fetch(answered: Answered): Promise<readonly Led<P>[]> {
+  async #fetch(answered: AwaitResponse): Promise<readonly LedPartition<P>[]> {
     this.#renewSessionIfReplaced()
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
     const limits = this.#isAtLogStart ? { ...this.#host.limits, fetchBytesMin: 1 } : this.#host.limits
     const answer = await answered(this.#session.fetch(this.#places, limits))
-    const told = new Set<Led<P>>()
-    const outOfRange: Led<P>[] = []
-    const lost: Led<P>[] = []
+    const told = new Set<LedPartition<P>>()
+    const outOfRange: LedPartition<P>[] = []
+    const lost: LedPartition<P>[] = []
     for (const fetched of answer.partitions) {
-      const led = this.#led.get(placeKey(fetched.place))
-      if (led === undefined || !isSamePlace(fetched.place, led.partition.place(led.epoch))) continue
+      const led = this.#led.get(fetchPositionKey(fetched.place))
+      if (led === undefined || !isSameFetchPosition(fetched.place, led.partition.place(led.epoch))) continue
       told.add(led)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) outOfRange.push(led)
-      else if (fetched.errorCode !== 0) this.#refused(led, fetched.errorCode, lost)
+      else if (fetched.errorCode !== 0) this.#onFetchError(led, fetched.errorCode, lost)
       else if (!this.#take(led, fetched, askedMs)) lost.push(led)
     }
     if (!answer.isThrottled) {
@@ -220,7 +224,7 @@ export class NodeReader<P extends Followed> {
         if (led.isSure && !told.has(led)) led.partition.caughtUp(askedMs)
       }
     }
-    this.#lose(lost)
+    this.#handBack(lost)
     return outOfRange
   }
 
@@ -232,7 +236,7 @@ export class NodeReader<P extends Followed> {
   }
 
   /** Returns false if a batch was corrupt. */
-  #take(led: Led<P>, fetched: FetchedPlace, askedMs: number): boolean {
+  #take(led: LedPartition<P>, fetched: SessionFetchResult, askedMs: number): boolean {
     const { partition, isSure } = led
     try {
       this.#host.take(partition, fetched, isSure ? askedMs : -Infinity)
@@ -249,12 +253,12 @@ export class NodeReader<P extends Followed> {
   }
 
   /** Updates the fetch position, unless the host has dropped the partition. */
-  #updatePlace(led: Led<P>): void {
-    const key = placeKey(led.partition)
+  #updatePlace(led: LedPartition<P>): void {
+    const key = fetchPositionKey(led.partition)
     if (this.#led.get(key) === led) this.#places.set(key, led.partition.place(led.epoch))
   }
 
-  #refused(led: Led<P>, code: number, lost: Led<P>[]): void {
+  #onFetchError(led: LedPartition<P>, code: number, lost: LedPartition<P>[]): void {
     const { partition, epoch } = led
     const failingMs = partition.failed(this.#host.cluster.env.clock.monotonicMs())
     const mayPass = isRetriable(code) || code === ErrorCode.FENCED_LEADER_EPOCH
@@ -275,16 +279,16 @@ export class NodeReader<P extends Followed> {
     lost.push(led)
   }
 
-  #beginAgain(logStarts: ReadonlyMap<Led<P>, number>): void {
+  #resetOutOfRange(logStarts: ReadonlyMap<LedPartition<P>, number>): void {
     this.#isAtLogStart = logStarts.size > 0
     for (const [led, logStart] of logStarts) {
       const { partition, epoch } = led
-      if (this.#led.get(placeKey(partition)) !== led) continue
+      if (this.#led.get(fetchPositionKey(partition)) !== led) continue
       if (this.#host.outOfRange(partition, { logStart, epoch })) this.#updatePlace(led)
-      else this.#lose([led])
+      else this.#handBack([led])
     }
   }
 }
 
 /** Waits for a response, but rejects once the node no longer leads any of the partitions. */
-type Answered = <T>(answer: Promise<T>) => Promise<T>
+type AwaitResponse = <T>(answer: Promise<T>) => Promise<T>

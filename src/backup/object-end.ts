@@ -13,7 +13,7 @@ const END_BYTES = 16
 const READ_FIRST_BYTES = 64 * 1024
 
 /** Builds the trailer that follows the index. */
-export function objectEnd(index: Uint8Array): Uint8Array {
+export function encodeBackupTrailer(index: Uint8Array): Uint8Array {
   const end = new Uint8Array(END_BYTES)
   const view = new DataView(end.buffer)
   view.setUint32(0, index.length)
@@ -30,31 +30,31 @@ export async function readIndex(
   const from = Math.max(0, bytes - READ_FIRST_BYTES)
   const last = await store.get(name, { from, to: bytes })
   const begin = bytes - END_BYTES - indexBytes(last, name)
-  if (begin >= from || begin < 0) return indexIn(last, name)
+  if (begin >= from || begin < 0) return indexFromObjectTail(last, name)
   const first = await store.get(name, { from: begin, to: from })
-  return indexIn(Buffer.concat([first, last]), name)
+  return indexFromObjectTail(Buffer.concat([first, last]), name)
 }
 
 /** Extracts and checks the index. `last` is the tail of the object and must contain the whole index. */
-export function indexIn(last: Uint8Array, name: string): Uint8Array {
+export function indexFromObjectTail(last: Uint8Array, name: string): Uint8Array {
   const end = last.length - END_BYTES
   const begin = end - indexBytes(last, name)
-  if (begin < 0) throw damaged(name)
+  if (begin < 0) throw corruptBackupError(name)
   const index = last.subarray(begin, end)
-  if (crc32c(index) !== viewOf(last, end).getUint32(4)) throw damaged(name)
+  if (crc32c(index) !== viewOf(last, end).getUint32(4)) throw corruptBackupError(name)
   return index
 }
 
 function indexBytes(last: Uint8Array, name: string): number {
   const end = last.length - END_BYTES
-  if (end < 0 || MAGIC.some((byte, i) => last[end + 8 + i] !== byte)) throw damaged(name)
+  if (end < 0 || MAGIC.some((byte, i) => last[end + 8 + i] !== byte)) throw corruptBackupError(name)
   return viewOf(last, end).getUint32(0)
 }
 
 const viewOf = (bytes: Uint8Array, at: number): DataView => new DataView(bytes.buffer, bytes.byteOffset + at)
 
 /** Decodes a part of an object whose checksum has been verified. Throws ObjectStoreError. */
-export function decodePart<Value>(format: MessageFormat<Value, never>, bytes: Uint8Array, name: string): Value {
+export function decodeBackupPart<Value>(format: MessageFormat<Value, never>, bytes: Uint8Array, name: string): Value {
   if (bytes.length >= 2 && peekVersion(bytes) > format.maxVersion) {
     throw new ObjectStoreError(
       'refused',
@@ -64,7 +64,7 @@ export function decodePart<Value>(format: MessageFormat<Value, never>, bytes: Ui
   try {
     return decodeVersioned(format, bytes).value
   } catch (error) {
-    if (error instanceof ProtocolError) throw damaged(name)
+    if (error instanceof ProtocolError) throw corruptBackupError(name)
     throw error
   }
 }
@@ -73,5 +73,5 @@ export function decodePart<Value>(format: MessageFormat<Value, never>, bytes: Ui
 export const isBackupDamage = (error: unknown): error is ObjectStoreError =>
   error instanceof ObjectStoreError && (error.code === 'not-found' || error.code === 'corrupt')
 
-export const damaged = (name: string): ObjectStoreError =>
+export const corruptBackupError = (name: string): ObjectStoreError =>
   new ObjectStoreError('corrupt', `${name} is corrupt: it does not contain what the backup wrote`)

@@ -1,6 +1,6 @@
 // Keeps reading the committed offsets of all groups while a backup runs.
 
-import { allCommitted } from '../client/admin/all-offsets.ts'
+import { fetchAllGroupOffsets } from '../client/admin/all-offsets.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
@@ -15,7 +15,7 @@ const RETRY_MS = 500
 /** How long reads may fail before that is reported as a problem. Longer than an election takes. */
 const FAILING_MS = 10_000
 
-export interface OffsetsWatchOptions {
+export interface GroupOffsetsPollerOptions {
   readonly cluster: Cluster
   readonly quietLog: QuietLog
   /** Returns the topic ids by topic name. */
@@ -25,8 +25,8 @@ export interface OffsetsWatchOptions {
   failed(error: unknown): void
 }
 
-export class OffsetsWatch {
-  readonly #options: OffsetsWatchOptions
+export class GroupOffsetsPoller {
+  readonly #options: GroupOffsetsPollerOptions
   readonly #closing = new Condition()
   /** The groups that the last read left out because it was not authorized to read them. */
   #unauthorized: readonly string[] = []
@@ -34,7 +34,7 @@ export class OffsetsWatch {
   #failure: (BackupProblem & { readonly sinceMs: number }) | undefined
   #isClosed = false
 
-  constructor(options: OffsetsWatchOptions) {
+  constructor(options: GroupOffsetsPollerOptions) {
     this.#options = options
   }
 
@@ -80,7 +80,7 @@ export class OffsetsWatch {
       if (group === null || !isDenied) throw error
       unauthorized.push(group)
     }
-    const groups = await allCommitted(this.#options.cluster, { onFailure })
+    const groups = await fetchAllGroupOffsets(this.#options.cluster, { onFailure })
     const offsets = encodeOffsets(groups, topicIds)
     this.#unauthorized = unauthorized
     this.#failure = undefined

@@ -2,25 +2,25 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
-import { placeKey } from '../client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { GET_BYTES_MAX, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { Sealer } from '../security/sealed.ts'
+import type { SecretSealer } from '../security/sealed.ts'
 import { idOfBase, listBases } from './bases.ts'
-import { allChunks, type KnownChunk, openTail, type ChainTail } from './chain.ts'
-import type { OffsetsOfGroup, RecordPiece, PartPlace } from './chunk-index.ts'
-import { metadataFrom, offsetsIn, sealedFor } from './cluster-state.ts'
+import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './chain.ts'
+import type { OffsetsOfGroup, RecordPiece, ChunkByteRange } from './chunk-index.ts'
+import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
 import { chunkFolder } from './names.ts'
-import { damaged } from './object-end.ts'
+import { corruptBackupError } from './object-end.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
-type Reading = Pick<ObjectStore, 'get' | 'list'>
+type StoreReader = Pick<ObjectStore, 'get' | 'list'>
 
 /** How many versions of the metadata a search for deleted topics reads, at one request each. */
 const METADATA_SEARCHED_MAX = 500
 
 /** A contiguous run of record batches in one backup object. */
-export interface PlacedPiece extends Pick<
+export interface StoredPiece extends Pick<
   RecordPiece,
   'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs' | 'isTransactional'
 > {
@@ -38,19 +38,19 @@ export interface PartitionPieces {
    * Runs of complete batches, in offset order. The first may start below the log start offset. If a piece's `to` is below the end of
    * its batches, the cluster lost the records from `to` on, and the next piece has their replacements.
    */
-  readonly pieces: readonly PlacedPiece[]
+  readonly pieces: readonly StoredPiece[]
   /** The partition's end before each time the cluster lost records that were already backed up, oldest first. */
-  readonly beforeLosses: readonly BeforeLoss[]
+  readonly beforeLosses: readonly PartitionEndBeforeLoss[]
 }
 
-export interface BeforeLoss {
+export interface PartitionEndBeforeLoss {
   /** The backup as of this time still has the lost records. */
   readonly atMs: number
   readonly next: number
-  readonly last: PlacedPiece | undefined
+  readonly last: StoredPiece | undefined
 }
 
-export interface WhichBackup {
+export interface BackupSelector {
   readonly backup: string
   readonly atMs?: number | undefined
   /** The id of one base. Undefined selects the newest complete base. */
@@ -58,19 +58,19 @@ export interface WhichBackup {
 }
 
 export class OpenBackup {
-  readonly #store: Reading
+  readonly #store: StoreReader
   readonly #tail: ChainTail
 
-  constructor(store: Reading, tail: ChainTail) {
+  constructor(store: StoreReader, tail: ChainTail) {
     this.#store = store
     this.#tail = tail
   }
 
   /** Opens the newest base that was complete at `atMs`. Returns undefined if there is none. Throws ObjectStoreError. */
-  static async open(store: Reading, { backup, atMs, copy }: WhichBackup): Promise<OpenBackup | undefined> {
+  static async open(store: StoreReader, { backup, atMs, copy }: BackupSelector): Promise<OpenBackup | undefined> {
     for (const folder of (await listBases(store, backup)).toReversed()) {
       if (copy !== undefined && idOfBase(folder) !== copy) continue
-      const tail = await openTail(store, folder, atMs)
+      const tail = await openChainTail(store, folder, atMs)
       if (tail !== undefined && tail.head.index.upToMs >= 0) return new OpenBackup(store, tail)
     }
     return undefined
@@ -114,14 +114,14 @@ export class OpenBackup {
    * Returns the cluster metadata, including secrets if `sealer` is given. Throws WrongKey, or Failure if a later version of Chronik
    * wrote it.
    */
-  async metadata(sealer?: Sealer): Promise<MetadataState> {
+  async metadata(sealer?: SecretSealer): Promise<MetadataState> {
     const { metadata, secrets } = this.#tail.head.index
-    if (metadata === null) throw damaged(this.#tail.folder)
+    if (metadata === null) throw corruptBackupError(this.#tail.folder)
     const parts = [await this.#part(metadata)]
     if (sealer !== undefined && secrets !== null) {
-      parts.push(sealer.open(await this.#part(secrets), sealedFor(this.clusterId)))
+      parts.push(sealer.open(await this.#part(secrets), secretsEncryptionContext(this.clusterId)))
     }
-    return metadataFrom(parts)
+    return metadataFromSnapshotParts(parts)
   }
 
   /**
@@ -159,40 +159,40 @@ export class OpenBackup {
   /** Yields the recent metadata versions, newest first, each with the last time at which it was current in a complete copy. */
   async *#recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
     // Keyed by the chunk that stores the version. Later chunks refer to it until the metadata changes.
-    const versions = new Map<string, { readonly place: PartPlace; readonly lastMs: number }>()
+    const versions = new Map<string, { readonly place: ChunkByteRange; readonly lastMs: number }>()
     for await (const { index } of this.chunks()) {
       const { metadata: place, upToMs, writtenMs: lastMs } = index
       if (place !== null && upToMs >= 0) versions.set(place.chunk, { place, lastMs })
     }
     const newestFirst = [...versions.values()].toReversed().slice(0, METADATA_SEARCHED_MAX)
     for (const { place, lastMs } of newestFirst) {
-      yield { state: metadataFrom([await this.#part(place)]), lastMs }
+      yield { state: metadataFromSnapshotParts([await this.#part(place)]), lastMs }
     }
   }
 
   async *committedOffsets(): AsyncGenerator<OffsetsOfGroup> {
     const { offsets } = this.#tail.head.index
-    if (offsets === null) throw damaged(this.#tail.folder)
-    yield* offsetsIn(await this.#part(offsets), this.#nameOf(offsets.chunk))
+    if (offsets === null) throw corruptBackupError(this.#tail.folder)
+    yield* decodeBackupOffsets(await this.#part(offsets), this.#nameOf(offsets.chunk))
   }
 
   /** Yields all chunks in write order. */
-  async *chunks(): AsyncGenerator<KnownChunk & { readonly object: string }> {
+  async *chunks(): AsyncGenerator<IndexedChunk & { readonly object: string }> {
     for await (const chunk of allChunks(this.#store, this.#tail)) {
       yield { ...chunk, object: this.#nameOf(chunk.word) }
     }
   }
 
-  /** Returns the pieces of each partition of these topics that ever had records or a log start offset, by `placeKey`. */
+  /** Returns the pieces of each partition of these topics that ever had records or a log start offset, by `fetchPositionKey`. */
   async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionPieces>> {
-    const found = new Map<string, Gathered>()
+    const found = new Map<string, PieceCollector>()
     let previousMs = -1
     for await (const { object, index } of this.chunks()) {
       for (const { topicId, pieces } of index.topics) {
         if (topicIds !== 'all' && !topicIds.has(topicId)) continue
         for (const piece of pieces) {
-          const key = placeKey({ topicId, partition: piece.partition })
-          getOrInsert(found, key, () => new Gathered(topicId, piece.partition)).add(piece, object, previousMs)
+          const key = fetchPositionKey({ topicId, partition: piece.partition })
+          getOrInsert(found, key, () => new PieceCollector(topicId, piece.partition)).add(piece, object, previousMs)
         }
       }
       previousMs = index.writtenMs
@@ -204,16 +204,16 @@ export class OpenBackup {
     return `${this.chunkFolder}${word}`
   }
 
-  #part({ chunk, ...place }: PartPlace): Promise<Uint8Array> {
+  #part({ chunk, ...place }: ChunkByteRange): Promise<Uint8Array> {
     return readChecked(this.#store, { object: this.#nameOf(chunk), ...place })
   }
 }
 
-class Gathered {
+class PieceCollector {
   readonly #topicId: string
   readonly #partition: number
-  #pieces: PlacedPiece[] = []
-  readonly #beforeLosses: BeforeLoss[] = []
+  #pieces: StoredPiece[] = []
+  readonly #beforeLosses: PartitionEndBeforeLoss[] = []
   #logStart = 0
   #next = 0
 
@@ -256,10 +256,10 @@ class Gathered {
 /** Reads a byte range and verifies its CRC. Throws ObjectStoreError. */
 export async function readChecked(
   store: Pick<ObjectStore, 'get'>,
-  { object, at, bytes, crc }: Pick<PlacedPiece, 'object' | 'at' | 'bytes' | 'crc'>,
+  { object, at, bytes, crc }: Pick<StoredPiece, 'object' | 'at' | 'bytes' | 'crc'>,
 ): Promise<Uint8Array> {
   const read = await readRange(store, object, { from: at, to: at + bytes })
-  if (crc32c(read) !== crc) throw damaged(object)
+  if (crc32c(read) !== crc) throw corruptBackupError(object)
   return read
 }
 
@@ -273,7 +273,7 @@ export async function readRange(
   for (let at = from; at < to; at += GET_BYTES_MAX) {
     const end = Math.min(at + GET_BYTES_MAX, to)
     const part = await store.get(name, { from: at, to: end })
-    if (part.length !== end - at) throw damaged(name)
+    if (part.length !== end - at) throw corruptBackupError(name)
     parts.push(part)
   }
   return parts.length === 1 ? parts[0]! : Buffer.concat(parts)

@@ -4,7 +4,7 @@ import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ChainTail } from './chain.ts'
 import type { ChunkIndex, BackupPage } from './chunk-index.ts'
 
-export interface PositionIn {
+export interface BackupPosition {
   /** The first offset that is not in the backup. */
   readonly next: number
   /** The leader epoch of the last batch before `next`, or -1 if there is none or it is unknown. */
@@ -12,13 +12,13 @@ export interface PositionIn {
   readonly logStart: number
 }
 
-export class Positions {
+export class BackupPositions {
   /** By topic id, then by partition. */
-  readonly #topics = new Map<string, Map<number, PositionIn>>()
+  readonly #topics = new Map<string, Map<number, BackupPosition>>()
 
   /** Returns the positions at the head of a chain. */
-  static after(tail: ChainTail | undefined): Positions {
-    const positions = new Positions()
+  static after(tail: ChainTail | undefined): BackupPositions {
+    const positions = new BackupPositions()
     for (const { topicId, partitions } of tail?.page?.positions ?? []) {
       for (const { partition, ...position } of partitions) {
         positions.#set(topicId, partition, position)
@@ -28,7 +28,7 @@ export class Positions {
     return positions
   }
 
-  of(topicId: string, partition: number): PositionIn | undefined {
+  of(topicId: string, partition: number): BackupPosition | undefined {
     return this.#topics.get(topicId)?.get(partition)
   }
 
@@ -54,7 +54,7 @@ export class Positions {
     }
   }
 
-  #set(topicId: string, partition: number, position: PositionIn): void {
-    getOrInsert(this.#topics, topicId, () => new Map<number, PositionIn>()).set(partition, position)
+  #set(topicId: string, partition: number, position: BackupPosition): void {
+    getOrInsert(this.#topics, topicId, () => new Map<number, BackupPosition>()).set(partition, position)
   }
 }

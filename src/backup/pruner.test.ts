@@ -6,7 +6,7 @@ import { asNodeId } from '../base/brand.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
 import { idOfBase, listBases } from './bases.ts'
-import type { TakenPiece } from './chunk-draft.ts'
+import type { FetchedPiece } from './chunk-draft.ts'
 import { OpenBackup } from './open-backup.ts'
 import { Pruner } from './pruner.ts'
 import { MemoryStore } from './testing/memory-store.ts'
@@ -14,7 +14,7 @@ import { openWriter, pieceOf, TOPIC_ID, writeChunk } from './testing/written-bac
 
 interface Base {
   /** Each piece is written as its own chunk. */
-  readonly pieces: readonly TakenPiece[]
+  readonly pieces: readonly FetchedPiece[]
   readonly clusterId?: string
   readonly hasTopic?: boolean
   /** True if the base has a second topic with records, besides the topic of `pieces`. */

@@ -5,7 +5,7 @@ import { assert } from '../base/assert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { BaseContents } from './base-contents.ts'
 import { deleteBase, idOfBase, listBases } from './bases.ts'
-import { openTail } from './chain.ts'
+import { openChainTail } from './chain.ts'
 import { isBackupDamage } from './object-end.ts'
 import { OpenBackup } from './open-backup.ts'
 import { verifyBackup } from './verify.ts'
@@ -20,14 +20,14 @@ export interface PrunerOptions {
   readonly isEnding: () => boolean
 }
 
-export interface Pruned {
+export interface PruneResult {
   /** The ids of the deleted bases. */
   readonly deleted: readonly string[]
   readonly held: readonly { readonly copy: string; readonly reason: string }[]
 }
 
 /** The result of opening a base. `empty` means that no chunk was written. */
-type Found = BaseContents | 'empty' | { readonly damage: string }
+type OpenedBase = BaseContents | 'empty' | { readonly damage: string }
 
 class PruningEnded extends Error {}
 
@@ -51,11 +51,11 @@ export class Pruner {
   }
 
   /** Throws ObjectStoreError. */
-  async prune(): Promise<Pruned> {
+  async prune(): Promise<PruneResult> {
     const { store, name, keep, persist } = this.#options
     assert(keep >= 1, 'pruning keeps at least one base')
     const deleted: string[] = []
-    const held: Pruned['held'][number][] = []
+    const held: PruneResult['held'][number][] = []
     // Complete bases that stay, newest first.
     const newer: BaseContents[] = []
     try {
@@ -81,7 +81,7 @@ export class Pruner {
   }
 
   /** Returns why `old` must be kept, or undefined if enough of the `newer` bases replace it. */
-  async reasonToHold(old: Found, newer: readonly BaseContents[]): Promise<string | undefined> {
+  async reasonToHold(old: OpenedBase, newer: readonly BaseContents[]): Promise<string | undefined> {
     if (old === 'empty') return undefined
     if (!(old instanceof BaseContents)) return `this copy can't be compared with the newer copies: ${old.damage}`
     let replacing = 0
@@ -101,7 +101,7 @@ export class Pruner {
     // Compare first, because that costs a few requests while verifying a base reads all its bytes.
     let damage: string | undefined
     try {
-      const objection = await old.objectionTo(newer, this.#deletedTopics)
+      const objection = await old.whyNotReplacedBy(newer, this.#deletedTopics)
       if (objection !== undefined) return objection
     } catch (error) {
       if (!isBackupDamage(error)) throw error
@@ -115,9 +115,9 @@ export class Pruner {
     return problem === null ? damage : `the newer copy ${backup.copy} is damaged: ${problem}`
   }
 
-  async #open(folder: string): Promise<Found> {
+  async #open(folder: string): Promise<OpenedBase> {
     try {
-      const tail = await openTail(this.#reading, folder)
+      const tail = await openChainTail(this.#reading, folder)
       if (tail !== undefined) {
         const backup = new OpenBackup(this.#reading, tail)
         for (const id of await backup.deletedTopics()) this.#deletedTopics.add(id)

@@ -22,7 +22,7 @@ export class StoreRetrier {
   }
 
   /** Sets a deadline: retries stop `withinMs` from now. */
-  hurry(withinMs: number): void {
+  setDeadline(withinMs: number): void {
     this.#deadline = new Deadline(this.#env.clock, withinMs)
   }
 
@@ -38,14 +38,14 @@ export class StoreRetrier {
 
   /** Returns whether to retry. */
   readonly #noteFailure = (error: unknown): boolean => {
-    if (!this.#mayPass(error)) return false
+    if (!this.#isRetriable(error)) return false
     this.#onFailure()
     if (this.#deadline?.isExpired === true) return false
     this.#quietLog.warn('a request to the object store failed; retrying', { reason: error.message })
     return true
   }
 
-  #mayPass(error: unknown): error is ObjectStoreError {
+  #isRetriable(error: unknown): error is ObjectStoreError {
     if (!(error instanceof ObjectStoreError)) return false
     // A refusal after a success may be temporary: credentials are rotated, or a permission is briefly revoked.
     return error.code === 'unavailable' || (error.code === 'refused' && this.#hasWorked)

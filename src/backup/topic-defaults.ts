@@ -21,11 +21,11 @@ const larger: Choice = (a, b) => (compareLongs(a, b) >= 0 ? a : b)
 const longer: Choice = (a, b) => (Number(a) < 0 ? a : Number(b) < 0 ? b : larger(a, b))
 const first: Choice = (a) => a
 const common: Choice = (a, b) =>
-  policiesOf(a)
-    .filter((policy) => policiesOf(b).includes(policy))
+  parseCleanupPolicies(a)
+    .filter((policy) => parseCleanupPolicies(b).includes(policy))
     .join(',')
 
-export const policiesOf = (text: string): string[] =>
+export const parseCleanupPolicies = (text: string): string[] =>
   text
     .split(',')
     .map((policy) => policy.trim())
@@ -48,18 +48,18 @@ const SAFER = {
   'min.insync.replicas': larger,
 } as const satisfies Partial<Record<TopicConfigName, Choice>>
 
-export type KeptConfig = keyof typeof SAFER
-export const KEPT_CONFIGS = Object.keys(SAFER) as readonly KeptConfig[]
+export type BackedUpDefaultName = keyof typeof SAFER
+export const BACKED_UP_DEFAULTS = Object.keys(SAFER) as readonly BackedUpDefaultName[]
 
-/** The names of the broker configs that supply the defaults of `KEPT_CONFIGS`. */
-export const KEPT_SYNONYMS: readonly string[] = KEPT_CONFIGS.flatMap((name) =>
+/** The names of the broker configs that supply the defaults of `BACKED_UP_DEFAULTS`. */
+export const BACKED_UP_BROKER_CONFIGS: readonly string[] = BACKED_UP_DEFAULTS.flatMap((name) =>
   topicConfigs[name].synonyms.map((synonym) => synonym.name),
 )
 
 /** Returns the topic defaults that these broker configs set. With `builtIn`, also includes the built-in defaults. */
-export function defaultsFrom(broker: ReadonlyMap<string, string>, builtIn: boolean): TopicDefaults {
+export function topicDefaultsFromBroker(broker: ReadonlyMap<string, string>, builtIn: boolean): TopicDefaults {
   return new Map(
-    describeTopicConfigs({ staticBroker: broker }, KEPT_CONFIGS)
+    describeTopicConfigs({ staticBroker: broker }, BACKED_UP_DEFAULTS)
       .filter(({ source }) => builtIn || source !== ConfigSource.default)
       .map(({ name, value }) => [name, value ?? '']),
   )
@@ -69,7 +69,7 @@ export function defaultsFrom(broker: ReadonlyMap<string, string>, builtIn: boole
 export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promise<TopicDefaults> {
   const connection = await cluster.connectionTo(node)
   const { results } = await connection.request(describeConfigs, () => ({
-    resources: [{ resourceType: BROKER, resourceName: String(node.id), configurationKeys: KEPT_SYNONYMS }],
+    resources: [{ resourceType: BROKER, resourceName: String(node.id), configurationKeys: BACKED_UP_BROKER_CONFIGS }],
   }))
   const [result] = results
   const what = `configs of node ${node.id}`
@@ -78,10 +78,10 @@ export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promi
   const set = result.configs.flatMap(({ name, value, configSource }) =>
     value === null || configSource === ConfigSource.default ? [] : [[name, value] as const],
   )
-  return defaultsFrom(new Map(set), true)
+  return topicDefaultsFromBroker(new Map(set), true)
 }
 
 /** Merges the defaults of one or more nodes, picking the value that loses the least data. */
 export function safestDefaults(ofNodes: readonly TopicDefaults[]): TopicDefaults {
-  return new Map(KEPT_CONFIGS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]))
+  return new Map(BACKED_UP_DEFAULTS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]))
 }

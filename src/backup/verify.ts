@@ -1,21 +1,21 @@
 // Verifies a backup by reading all of it back: every byte must match its checksum, and no offsets may be missing.
 
 import { crc32c } from '../base/crc32c.ts'
-import { placeKey } from '../client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { type Sealer, WrongKey } from '../security/sealed.ts'
-import type { KnownChunk } from './chain.ts'
+import { type SecretSealer, WrongKey } from '../security/sealed.ts'
+import type { IndexedChunk } from './chain.ts'
 import type { RecordPiece } from './chunk-index.ts'
 import { isBackupDamage } from './object-end.ts'
 import { type OpenBackup, readRange } from './open-backup.ts'
 import { OpenTransactions } from './open-transactions.ts'
-import { Positions } from './positions.ts'
+import { BackupPositions } from './positions.ts'
 
 /** Limits on the chunks and bytes that are read concurrently. */
 const CHUNKS_AT_ONCE = 8
 const BYTES_AT_ONCE = 64 * 1024 * 1024
 
-export interface Verified {
+export interface BackupVerification {
   readonly chunks: number
   readonly recordBytes: number
   readonly partitions: number
@@ -33,14 +33,14 @@ export interface Verified {
   readonly problems: readonly string[]
 }
 
-type NamedChunk = KnownChunk & { readonly object: string }
+type NamedChunk = IndexedChunk & { readonly object: string }
 
 /** Throws ObjectStoreError if the store is unavailable, or the objects it lists do not form a backup. */
 export async function verifyBackup(
   store: Pick<ObjectStore, 'get'>,
   backup: OpenBackup,
-  { sealer, onProgress }: { readonly sealer?: Sealer | undefined; readonly onProgress?: (bytes: number) => void },
-): Promise<Verified> {
+  { sealer, onProgress }: { readonly sealer?: SecretSealer | undefined; readonly onProgress?: (bytes: number) => void },
+): Promise<BackupVerification> {
   const problems: string[] = []
   const check = new ChunkCheck(problems)
   let waiting: NamedChunk[] = []
@@ -64,7 +64,7 @@ export async function verifyBackup(
 
 class ChunkCheck {
   readonly #problems: string[]
-  readonly #positions = new Positions()
+  readonly #positions = new BackupPositions()
   readonly #partitions = new Set<string>()
   readonly transactions = new OpenTransactions()
   chunks = 0
@@ -98,7 +98,7 @@ class ChunkCheck {
           const gap = `${expected} to ${from - 1}`
           this.#problems.push(`${object}: offsets ${gap} of ${topicId}-${partition} are missing`)
         }
-        const place = placeKey({ topicId, partition })
+        const place = fetchPositionKey({ topicId, partition })
         if (from !== known || logStart >= from) this.transactions.forget(place)
         if (batches !== undefined && isWhole) this.transactions.add(place, batches)
         this.#positions.add({ topics: [{ topicId, pieces: [piece] }] })
@@ -123,12 +123,16 @@ async function contentOf(
   }
 }
 
-interface ClusterState extends Pick<Verified, 'topics' | 'groups' | 'users' | 'isWrongKey'> {
-  /** The `placeKey` of each partition whose topic has not been deleted. */
+interface ClusterState extends Pick<BackupVerification, 'topics' | 'groups' | 'users' | 'isWrongKey'> {
+  /** The `fetchPositionKey` of each partition whose topic has not been deleted. */
   readonly places: readonly string[]
 }
 
-async function stateOf(backup: OpenBackup, sealer: Sealer | undefined, problems: string[]): Promise<ClusterState> {
+async function stateOf(
+  backup: OpenBackup,
+  sealer: SecretSealer | undefined,
+  problems: string[],
+): Promise<ClusterState> {
   let [topics, groups] = [0, 0]
   let users: number | undefined
   let isWrongKey = false
@@ -137,7 +141,7 @@ async function stateOf(backup: OpenBackup, sealer: Sealer | undefined, problems:
     const all = [...(await backup.metadata()).topics.values()]
     topics = all.length
     places = all.flatMap(({ id: topicId, partitions }) =>
-      partitions.map(({ index: partition }) => placeKey({ topicId, partition })),
+      partitions.map(({ index: partition }) => fetchPositionKey({ topicId, partition })),
     )
     for await (const _ of backup.committedOffsets()) groups += 1
     // Decrypt last, so that a wrong key leaves nothing else unchecked.

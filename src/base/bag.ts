@@ -4,43 +4,43 @@
 // table is in the old generation, everything that was ever in a later table survives every minor GC until the next full GC. At 3,000
 // delayed fetches per second, that was most of a node's garbage collection work.
 
-interface Place {
+interface BagSlot {
   /** The index in the bag's array, or -1 after removal. */
   at: number
 }
 
 /** The handle that `Bag.add` returns and `Bag.remove` takes. */
-export type Placed<T> = Readonly<Place> & { readonly item: T }
+export type BagHandle<T> = Readonly<BagSlot> & { readonly item: T }
 
 export class Bag<T> {
   /** Each entry stores its own index, so removal can move the last entry into the gap in constant time. */
-  readonly #places: (Place & { readonly item: T })[] = []
+  readonly #slots: (BagSlot & { readonly item: T })[] = []
 
   get size(): number {
-    return this.#places.length
+    return this.#slots.length
   }
 
-  add(item: T): Placed<T> {
-    const place = { item, at: this.#places.length }
-    this.#places.push(place)
+  add(item: T): BagHandle<T> {
+    const place = { item, at: this.#slots.length }
+    this.#slots.push(place)
     return place
   }
 
   /** Does nothing if the item has already been removed. */
-  remove(placed: Placed<T>): void {
+  remove(placed: BagHandle<T>): void {
     const { at } = placed
-    const place = this.#places[at]
+    const place = this.#slots[at]
     if (place === undefined || place !== placed) return
-    const last = this.#places.pop()!
+    const last = this.#slots.pop()!
     if (last !== place) {
       last.at = at
-      this.#places[at] = last
+      this.#slots[at] = last
     }
     place.at = -1
   }
 
   /** `visit` must not add or remove items. */
   forEach(visit: (item: T) => void): void {
-    for (const { item } of this.#places) visit(item)
+    for (const { item } of this.#slots) visit(item)
   }
 }

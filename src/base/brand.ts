@@ -10,7 +10,7 @@ export type Offset = Brand<number, 'Offset'>
  * A replica's local log start offset: the first offset on its own disk. The type differs from `Offset`, which messages carry, because
  * a replica that mistook it for the log start offset would delete records that consumers can still fetch.
  */
-export type LocalStart = Brand<number, 'LocalStart'>
+export type LocalLogStartOffset = Brand<number, 'LocalStart'>
 /** Kafka's leader epoch, which is the Raft term of that partition's group. -1 where Kafka has none. */
 export type LeaderEpoch = Brand<number, 'LeaderEpoch'>
 /** A broker's id (`node.id`). */
@@ -19,7 +19,7 @@ export type NodeId = Brand<number, 'NodeId'>
 export type LogId = Brand<string, 'LogId'>
 
 export const asOffset = (value: number): Offset => value as Offset
-export const asLocalStart = (value: number): LocalStart => value as LocalStart
+export const asLocalLogStartOffset = (value: number): LocalLogStartOffset => value as LocalLogStartOffset
 export const asLeaderEpoch = (value: number): LeaderEpoch => value as LeaderEpoch
 export const asNodeId = (value: number): NodeId => value as NodeId
 export const asLogId = (value: string): LogId => value as LogId

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { crc32c, crc32cTable, joinedCrc32c } from './crc32c.ts'
+import { crc32c, crc32cTable, crc32cCombine } from './crc32c.ts'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -51,7 +51,7 @@ test('combining two CRCs gives the CRC of the concatenation', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 900 }), fc.nat(900), (bytes, at) => {
       const [head, tail] = [bytes.subarray(0, at), bytes.subarray(at)]
-      assert.equal(joinedCrc32c(crc32c(head), crc32c(tail), tail.length), crc32c(bytes))
+      assert.equal(crc32cCombine(crc32c(head), crc32c(tail), tail.length), crc32c(bytes))
     }),
     { numRuns: 300 },
   )
@@ -59,8 +59,8 @@ test('combining two CRCs gives the CRC of the concatenation', () => {
   // These sizes collide in the same slot of the power cache.
   for (const bytes of [256, 512, 256, 0, 1024, 512]) {
     const tail = new Uint8Array(bytes).fill(bytes % 251)
-    assert.equal(joinedCrc32c(crc32c(head), crc32c(tail), bytes), crc32c(tail, crc32c(head)))
+    assert.equal(crc32cCombine(crc32c(head), crc32c(tail), bytes), crc32c(tail, crc32c(head)))
   }
   const large = new Uint8Array(3_000_001).fill(5)
-  assert.equal(joinedCrc32c(crc32c(head), crc32c(large), large.length), crc32c(large, crc32c(head)))
+  assert.equal(crc32cCombine(crc32c(head), crc32c(large), large.length), crc32c(large, crc32c(head)))
 })

@@ -12,9 +12,9 @@ const POLYNOMIAL_REVERSED = 0x82f63b78
 /** The polynomial 1. */
 const ONE = 0x8000_0000
 
-const POWERS_KEPT = 256
-const powerBytes = new Float64Array(POWERS_KEPT).fill(-1)
-const powers = new Int32Array(POWERS_KEPT)
+const POWER_CACHE_SLOTS = 256
+const powerBytes = new Float64Array(POWER_CACHE_SLOTS).fill(-1)
+const powers = new Int32Array(POWER_CACHE_SLOTS)
 
 const tables = buildTables()
 const squares = buildSquares()
@@ -33,13 +33,13 @@ export function crc32c(bytes: Uint8Array, seed = 0): number {
  * Returns the CRC of a concatenation from the CRCs of its two parts, like zlib's crc32_combine. `bytes` is the length of the second
  * part. This costs one multiplication instead of another pass over the data.
  */
-export function joinedCrc32c(first: number, second: number, bytes: number): number {
+export function crc32cCombine(first: number, second: number, bytes: number): number {
   return (multiply(powerOf(bytes), first) ^ second) >>> 0
 }
 
 /** Returns x^(8 · bytes). Recent results are cached, because consecutive inputs often have the same size. */
 function powerOf(bytes: number): number {
-  const slot = bytes % POWERS_KEPT
+  const slot = bytes % POWER_CACHE_SLOTS
   if (powerBytes[slot] === bytes) return powers[slot]!
   let power = ONE
   for (let left = bytes, i = 3; left > 0; left = Math.floor(left / 2), i++) {

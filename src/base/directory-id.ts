@@ -3,22 +3,22 @@
 // id: `F5cW…`, then `F5cW…+1.q0Xe…`, then `F5cW…+2.9aLm…`.
 
 /** Returns the original directory id, by which Raft groups identify the voter. */
-export function voterOf(directoryId: string): string {
+export function originalDirectoryId(directoryId: string): string {
   const at = directoryId.indexOf('+')
   return at < 0 ? directoryId : directoryId.slice(0, at)
 }
 
 /** How many directories were lost before this one. */
-export function generationOf(directoryId: string): number {
+export function directoryGeneration(directoryId: string): number {
   const at = directoryId.indexOf('+')
   return at < 0 ? 0 : Number.parseInt(directoryId.slice(at + 1), 10)
 }
 
 /** Returns the id of the directory that replaces `lost`. `own` is the random id that the new directory was created with. */
-export function successorOf(lost: string, own: string): string {
-  return `${voterOf(lost)}+${generationOf(lost) + 1}.${own}`
+export function successorDirectoryId(lost: string, own: string): string {
+  return `${originalDirectoryId(lost)}+${directoryGeneration(lost) + 1}.${own}`
 }
 
-export function isSuccessor(directoryId: string, own: string): boolean {
+export function isSuccessorDirectoryId(directoryId: string, own: string): boolean {
   return /^[^+]+\+[1-9]\d{0,8}\.[^+.]+$/.test(directoryId) && directoryId.endsWith(`.${own}`)
 }

@@ -7,11 +7,11 @@ import { asLeaderEpoch, type LeaderEpoch } from './brand.ts'
 const EPOCHS_PER_ERA = 1_000_000
 
 /** Returns the zero-based era of an epoch, which is the number of times that data loss was accepted. */
-export function eraOf(epoch: LeaderEpoch): number {
+export function epochEraOf(epoch: LeaderEpoch): number {
   return Math.max(0, Math.floor(epoch / EPOCHS_PER_ERA))
 }
 
 /** Returns the first epoch of the next era. That epoch has no leader; the era's first leader gets the following one. */
-export function nextEra(epoch: LeaderEpoch): LeaderEpoch {
-  return asLeaderEpoch((eraOf(epoch) + 1) * EPOCHS_PER_ERA)
+export function firstEpochOfNextEra(epoch: LeaderEpoch): LeaderEpoch {
+  return asLeaderEpoch((epochEraOf(epoch) + 1) * EPOCHS_PER_ERA)
 }

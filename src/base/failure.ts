@@ -17,6 +17,6 @@ export class Failure extends Error {
 }
 
 /** Creates a usage error, for an invalid option, argument, environment variable or config file line. */
-export function usage(message: string): Failure {
+export function usageError(message: string): Failure {
   return new Failure(message, { exitCode: 2 })
 }

@@ -3,7 +3,7 @@
 // is stored in the metadata (`controller/levels.ts`), and each data directory also stores its own (`storage/directory/identity.ts`).
 
 /** The inclusive range of feature levels that a build supports. */
-export interface LevelRange {
+export interface FeatureLevelRange {
   readonly min: number
   readonly max: number
 }
@@ -65,26 +65,26 @@ export const Level = {
   SHARE_PAUSES: 15,
 } as const
 
-export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }
+export const KNOWN_LEVELS: FeatureLevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const LEVEL_FEATURE = 'chronik.version'
 
-export const isKnown = ({ min, max }: LevelRange, level: number): boolean => level >= min && level <= max
+export const isLevelInRange = ({ min, max }: FeatureLevelRange, level: number): boolean => level >= min && level <= max
 
-export const rangeText = ({ min, max }: LevelRange): string =>
+export const formatLevelRange = ({ min, max }: FeatureLevelRange): string =>
   min === max ? `only level ${min}` : `levels ${min} to ${max}`
 
 /** Returns the highest feature level that is in all ranges, or undefined if there is none. */
-export function highestCommon(ranges: readonly LevelRange[]): number | undefined {
+export function highestCommonLevel(ranges: readonly FeatureLevelRange[]): number | undefined {
   const level = Math.min(...ranges.map(({ max }) => max))
-  return ranges.every((range) => isKnown(range, level)) ? level : undefined
+  return ranges.every((range) => isLevelInRange(range, level)) ? level : undefined
 }
 
 /** Returns an error message with advice if a build that supports `known` cannot handle `level`. `what` names the subject of the message. */
-export function levelProblem(known: LevelRange, level: number, what: string): string | undefined {
-  if (isKnown(known, level)) return undefined
-  const these = `this version of Chronik supports ${rangeText(known)}`
+export function unsupportedLevelProblem(known: FeatureLevelRange, level: number, what: string): string | undefined {
+  if (isLevelInRange(known, level)) return undefined
+  const these = `this version of Chronik supports ${formatLevelRange(known)}`
   if (level > known.max) {
     return `${what} is at feature level ${level}, and ${these}: start the node with the version that it ran before, or a later one`
   }

@@ -1,7 +1,7 @@
 // Parses numbers and addresses from the command line, the environment or a config file. Invalid input throws a usage error that names
 // `place`, the option or line where the value was given.
 
-import { usage } from './failure.ts'
+import { usageError } from './failure.ts'
 
 export interface Address {
   readonly host: string
@@ -9,24 +9,24 @@ export interface Address {
 }
 
 /** Parses a number greater than 0. */
-export function positive(text: string, place: string): number {
+export function parsePositiveNumber(text: string, place: string): number {
   const value = Number(text)
-  if (!Number.isFinite(value) || value <= 0) throw usage(`${place}: ${text} is not a number above 0`)
+  if (!Number.isFinite(value) || value <= 0) throw usageError(`${place}: ${text} is not a number above 0`)
   return value
 }
 
 /** Parses an integer of at least `min`. */
-export function wholeNumber(text: string, place: string, min = 0): number {
+export function parseWholeNumber(text: string, place: string, min = 0): number {
   const value = Number(text)
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value
-  throw usage(`${place}: ${text} is not an integer of at least ${min}`)
+  throw usageError(`${place}: ${text} is not an integer of at least ${min}`)
 }
 
 /** Parses `host:port`. */
 export function parseAddress(text: string, place: string): Address {
-  if (text.trim() === '') throw usage(`${place}: is empty; give host:port`)
+  if (text.trim() === '') throw usageError(`${place}: is empty; give host:port`)
   const { host, port } = splitAddress(text, place)
-  if (port === undefined) throw usage(`${place}: ${text} has no port; give host:port`)
+  if (port === undefined) throw usageError(`${place}: ${text} has no port; give host:port`)
   return { host, port }
 }
 
@@ -41,14 +41,14 @@ export function splitAddress(
   place: string,
 ): { readonly host: string; readonly port: number | undefined } {
   if (/^\d+$/.test(text)) {
-    throw usage(`${place}: ${text} is a port without a host; give host:port, 127.0.0.1:${text}`)
+    throw usageError(`${place}: ${text} is a port without a host; give host:port, 127.0.0.1:${text}`)
   }
   const match = /^(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/\s]+))(?::(\d{1,5}))?$/.exec(text)
   if (match === null) {
     const why = /^:\d/.test(text) ? 'has no host; use 0.0.0.0 for all interfaces' : 'is not an address'
-    throw usage(`${place}: ${text} ${why}; give host:port`)
+    throw usageError(`${place}: ${text} ${why}; give host:port`)
   }
   const port = match[3] === undefined ? undefined : Number(match[3])
-  if (port !== undefined && port > 65_535) throw usage(`${place}: ${port} is not a valid port`)
+  if (port !== undefined && port > 65_535) throw usageError(`${place}: ${port} is not a valid port`)
   return { host: match[1] ?? match[2] ?? '', port }
 }

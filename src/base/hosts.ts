@@ -7,12 +7,12 @@ export function isLoopback(host: string): boolean {
 }
 
 /** True for the wildcard addresses, which are valid to listen on but not to connect to. */
-export function isWildcard(host: string): boolean {
+export function isWildcardAddress(host: string): boolean {
   return host === '0.0.0.0' || host === '::'
 }
 
 /** True for an IPv4 or IPv6 literal. A host name has no colon and never ends in a numeric label (RFC 3696). */
-export function isAddress(host: string): boolean {
+export function isIpAddress(host: string): boolean {
   return host.includes(':') || /(^|\.)\d+$/.test(host)
 }
 

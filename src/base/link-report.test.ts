@@ -4,16 +4,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
   type LinkProblem,
-  PROBLEM_KINDS,
-  REPORT_LENGTH_MAX,
-  reportLength,
-  SEVERITIES,
-  summarize,
+  LINK_PROBLEM_KINDS,
+  LINK_REPORT_LENGTH_MAX,
+  linkReportLength,
+  LINK_PROBLEM_SEVERITIES,
+  summarizeLinkProblems,
 } from './link-report.ts'
 
 test('the longest report fits, counts every item, and names some of each kind', () => {
-  const problems = PROBLEM_KINDS.flatMap((kind) =>
-    SEVERITIES.flatMap((severity) =>
+  const problems = LINK_PROBLEM_KINDS.flatMap((kind) =>
+    LINK_PROBLEM_SEVERITIES.flatMap((severity) =>
       Array.from({ length: 300 }, (_, i): LinkProblem => ({
         kind,
         severity,
@@ -22,8 +22,8 @@ test('the longest report fits, counts every item, and names some of each kind', 
       })),
     ),
   )
-  const report = summarize(problems)
-  assert.ok(reportLength(report) <= REPORT_LENGTH_MAX)
+  const report = summarizeLinkProblems(problems)
+  assert.ok(linkReportLength(report) <= LINK_REPORT_LENGTH_MAX)
   assert.equal(
     report.reduce((sum, { count }) => sum + count, 0),
     problems.length,

@@ -3,23 +3,23 @@
 import { isLinked, type TopicLink } from './topic-link.ts'
 
 /** These strings are persisted and must not change. */
-export const PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema'] as const
-export type ProblemKind = (typeof PROBLEM_KINDS)[number]
+export const LINK_PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema'] as const
+export type LinkProblemKind = (typeof LINK_PROBLEM_KINDS)[number]
 
 /** `error`: something is missing or stale here. `warning`: it differs from the source by design. These strings are persisted. */
-export const SEVERITIES = ['error', 'warning'] as const
-export type Severity = (typeof SEVERITIES)[number]
+export const LINK_PROBLEM_SEVERITIES = ['error', 'warning'] as const
+export type LinkProblemSeverity = (typeof LINK_PROBLEM_SEVERITIES)[number]
 
 export interface LinkProblem {
-  readonly kind: ProblemKind
-  readonly severity: Severity
+  readonly kind: LinkProblemKind
+  readonly severity: LinkProblemSeverity
   /** The name of the topic (also for a config), group, ACL, quota or subject. Null if the problem affects all items of its kind. */
   readonly name: string | null
   readonly message: string
 }
 
 /** A group of problems that differ only in the item's name. A later version may store other kinds and severities. */
-export interface ReportedProblem {
+export interface LinkProblemSummary {
   readonly kind: string
   readonly severity: string
   readonly message: string
@@ -37,16 +37,16 @@ export interface LinkReport {
   readonly reportedAtMs: number
   /** The next report is due within this time. 0 if the link process has exited. */
   readonly leaseMs: number
-  readonly problems: readonly ReportedProblem[]
+  readonly problems: readonly LinkProblemSummary[]
 }
 
-export interface SourceProblem extends ReportedProblem {
+export interface SourceLinkProblem extends LinkProblemSummary {
   readonly sourceClusterId: string
 }
 
 export const LINK_REPORTS_MAX = 32
 /** The maximum total length of all strings in one report. The limits below keep a report within it. */
-export const REPORT_LENGTH_MAX = 200_000
+export const LINK_REPORT_LENGTH_MAX = 200_000
 /** These limits apply to each combination of kind and severity. */
 const MESSAGES_MAX = 10
 const NAMES_LENGTH_MAX = 10_000
@@ -54,27 +54,28 @@ const TEXT_LENGTH_MAX = 500
 const OTHER_REASONS = "other reasons, which the link's log gives"
 
 /** The display title of each kind of problem. */
-export const KIND_TITLES: Readonly<Record<string, string>> = {
+export const LINK_PROBLEM_KIND_TITLES: Readonly<Record<string, string>> = {
   topic: 'topics',
   config: 'topic configs',
   group: 'group offsets',
   acl: 'ACLs',
   quota: 'quotas',
   schema: 'schemas',
-} satisfies Record<ProblemKind, string>
+} satisfies Record<LinkProblemKind, string>
 
-export const reportKey = (report: Pick<LinkReport, 'sourceClusterId' | 'selection'>): string =>
+export const linkReportKey = (report: Pick<LinkReport, 'sourceClusterId' | 'selection'>): string =>
   JSON.stringify([report.sourceClusterId, report.selection])
 
-export const isLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): boolean => nowMs < reportedAtMs + leaseMs
+export const isLinkReportLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): boolean =>
+  nowMs < reportedAtMs + leaseMs
 
 export const cutToLength = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`
 
 /** Groups problems for a report, errors first. Every problem is counted, and one kind cannot crowd out another. */
-export function summarize(problems: readonly LinkProblem[]): ReportedProblem[] {
-  return SEVERITIES.flatMap((severity) =>
-    PROBLEM_KINDS.flatMap((kind) => {
+export function summarizeLinkProblems(problems: readonly LinkProblem[]): LinkProblemSummary[] {
+  return LINK_PROBLEM_SEVERITIES.flatMap((severity) =>
+    LINK_PROBLEM_KINDS.flatMap((kind) => {
       const own = problems.filter((one) => one.kind === kind && one.severity === severity)
       const general = own.filter(({ name }) => name === null)
       const groups = [general, own.filter(({ name }) => name !== null)].flatMap((some) => [
@@ -103,34 +104,36 @@ function leading(names: readonly string[], lengthMax: number): string[] {
   return kept
 }
 
-export const reportLength = (problems: readonly ReportedProblem[]): number =>
+export const linkReportLength = (problems: readonly LinkProblemSummary[]): number =>
   problems
     .flatMap(({ kind, severity, message, names }) => [kind, severity, message, ...names])
     .reduce((sum, { length }) => sum + length + 1, 0)
 
 /** The problems of the links that are running, and the last known ones of sources that still have linked topics. */
-export function currentProblems(
+export function currentLinkProblems(
   reports: Iterable<LinkReport>,
   links: Iterable<Pick<TopicLink, 'phase' | 'sourceClusterId'>>,
   nowMs: number,
-): SourceProblem[] {
+): SourceLinkProblem[] {
   const sources = new Set<string>()
   for (const link of links) if (isLinked(link)) sources.add(link.sourceClusterId)
-  return problemsIn([...reports].filter((report) => sources.has(report.sourceClusterId) || isLive(report, nowMs)))
+  return distinctLinkProblems(
+    [...reports].filter((report) => sources.has(report.sourceClusterId) || isLinkReportLive(report, nowMs)),
+  )
 }
 
 /** Lists the problems in the reports, errors first. A problem that two links of one source both report is listed once. */
-export function problemsIn(reports: readonly LinkReport[]): SourceProblem[] {
+export function distinctLinkProblems(reports: readonly LinkReport[]): SourceLinkProblem[] {
   const all = reports.flatMap(({ sourceClusterId, problems }) =>
     problems.map((problem) => ({ sourceClusterId, ...problem })),
   )
   const distinct = new Map(all.map((problem) => [JSON.stringify(problem), problem]))
-  const rank = ({ severity }: SourceProblem): number => Number(severity !== 'error')
+  const rank = ({ severity }: SourceLinkProblem): number => Number(severity !== 'error')
   return [...distinct.values()].toSorted((a, b) => rank(a) - rank(b))
 }
 
 /** The sources of these topics for which no link process has stored a report. */
-export function unreportedSources(
+export function unreportedLinkSources(
   links: readonly Pick<TopicLink, 'sourceClusterId'>[],
   reports: readonly LinkReport[],
 ): string[] {

@@ -1,6 +1,6 @@
 // A linked topic's state and lag, as the command line, the HTTP API and the metrics show them.
 
-import { isStoppedForGood, knownLagOf, LinkPhase, type TopicLink } from './topic-link.ts'
+import { isLinkStoppedPermanently, reportedLinkLag, LinkPhase, type TopicLink } from './topic-link.ts'
 
 export const LINK_STATES = ['copying', 'following', 'inactive', 'stopped', 'promoting', 'promoted'] as const
 export type LinkState = (typeof LINK_STATES)[number]
@@ -39,7 +39,7 @@ export function linkStatusOf(
     sourceClusterId,
     state: stateOf(link, isRunning),
     partitions: partitionCount,
-    lagRecords: reported.length < partitionCount ? null : cappedSum(reported.map(knownLagOf)),
+    lagRecords: reported.length < partitionCount ? null : cappedSum(reported.map(reportedLinkLag)),
     lagSeconds: caughtUpAtMs < 0 || link.phase !== LinkPhase.linked ? null : Math.round(lagMs) / 1000,
     missedRecords: cappedSum(partitions.map(({ missed }) => missed)),
     reportedAtMs,
@@ -61,7 +61,7 @@ function stateOf({ phase, partitions, caughtUpAtMs }: TopicLink, isRunning: bool
   if (phase === LinkPhase.promoted) return 'promoted'
   if (phase === LinkPhase.promoting) return 'promoting'
   const stopped = [...partitions.values()].filter((one) => one.stopped !== null)
-  if (!isRunning && !stopped.some(isStoppedForGood)) return 'inactive'
+  if (!isRunning && !stopped.some(isLinkStoppedPermanently)) return 'inactive'
   if (stopped.length > 0) return 'stopped'
   return caughtUpAtMs < 0 ? 'copying' : 'following'
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { editDistance, nearest } from './nearest.ts'
+import { editDistance, nearestName } from './nearest.ts'
 
 test('edit distance counts a swap of adjacent characters as one edit', () => {
   assert.equal(editDistance('', 'abc'), 3)
@@ -13,8 +13,8 @@ test('edit distance counts a swap of adjacent characters as one edit', () => {
 
 test('the nearest name is suggested, but a distant one is not', () => {
   const known = ['start', 'dump', 'topic', 'log.retention.ms']
-  assert.equal(nearest('strat', known), 'start')
-  assert.equal(nearest('Dump', known), 'dump')
-  assert.equal(nearest('retention.ms', known), 'log.retention.ms')
-  assert.equal(nearest('consume', known), undefined)
+  assert.equal(nearestName('strat', known), 'start')
+  assert.equal(nearestName('Dump', known), 'dump')
+  assert.equal(nearestName('retention.ms', known), 'log.retention.ms')
+  assert.equal(nearestName('consume', known), undefined)
 })

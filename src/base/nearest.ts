@@ -1,7 +1,7 @@
 // "Did you mean": the known name that is closest to a misspelt one.
 
 /** Returns the entry of `known` that is closest to `name`, or undefined if none is a plausible match. */
-export function nearest(name: string, known: readonly string[]): string | undefined {
+export function nearestName(name: string, known: readonly string[]): string | undefined {
   let best: string | undefined
   let bestDistance = Math.max(1, Math.floor(name.length / 3)) + 1
   for (const candidate of known) {

@@ -77,7 +77,7 @@ export class PersistentMap<V, K extends string = string> implements ReadonlyMap<
     const buckets = this.#buckets.slice()
     buckets[bucketOf(key, buckets.length)] = bucket
     const count = bucketsFor(size)
-    return new PersistentMap(count === buckets.length ? buckets : spread(buckets, count), size)
+    return new PersistentMap(count === buckets.length ? buckets : rehash(buckets, count), size)
   }
 }
 
@@ -89,7 +89,7 @@ function* inAll<V, K extends string, T>(
 }
 
 /** Rehashes the entries into `count` buckets. */
-function spread<V, K extends string>(buckets: readonly Bucket<V, K>[], count: number): Bucket<V, K>[] {
+function rehash<V, K extends string>(buckets: readonly Bucket<V, K>[], count: number): Bucket<V, K>[] {
   const others = Array.from({ length: count }, () => new Map<K, V>())
   for (const bucket of buckets) {
     for (const [key, value] of bucket) others[bucketOf(key, count)]!.set(key, value)

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { parsePointInTime, type WritersClock } from './point-in-time.ts'
+import { parsePointInTime, type UserClock } from './point-in-time.ts'
 
 const HOUR_MS = 3_600_000
 const TOKYO = 9 * HOUR_MS
 /** 2026-12-22 08:00 in Tokyo, which is the day before in UTC. */
 const NOW_MS = Date.UTC(2026, 11, 21, 23)
-const tokyo: WritersClock = { nowMs: NOW_MS, offsetMs: () => TOKYO }
+const tokyo: UserClock = { nowMs: NOW_MS, offsetMs: () => TOKYO }
 
 function read(text: string, clock = tokyo): string {
   const found = parsePointInTime(text, clock)
@@ -108,7 +108,7 @@ test('any date and time parses to the same value as with Date', () => {
   fc.assert(
     fc.property(time, fc.integer({ min: -14 * 60, max: 14 * 60 }), (at, minutes) => {
       const offsetMs = minutes * 60_000
-      const clock: WritersClock = { nowMs: undefined, offsetMs: () => offsetMs }
+      const clock: UserClock = { nowMs: undefined, offsetMs: () => offsetMs }
       const local = new Date(at.getTime() + offsetMs).toISOString().slice(0, -1)
       const sign = minutes < 0 ? '-' : '+'
       const zone = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)
@@ -125,7 +125,7 @@ test('daylight saving transitions are resolved as Date resolves them', () => {
   try {
     for (const zone of ['Europe/Berlin', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Tokyo']) {
       process.env['TZ'] = zone
-      const clock: WritersClock = { nowMs: undefined, offsetMs: (at) => -new Date(at).getTimezoneOffset() * 60_000 }
+      const clock: UserClock = { nowMs: undefined, offsetMs: (at) => -new Date(at).getTimezoneOffset() * 60_000 }
       const quarterHours = fc.integer({ min: 0, max: 366 * 96 })
       fc.assert(
         fc.property(quarterHours, (quarters) => {

@@ -1,7 +1,7 @@
 // Parses user-supplied dates and times for the CLI and the console, both of which know the user's clock and time zone. Ambiguous and
 // nonexistent dates are rejected with the reason.
 
-export interface WritersClock {
+export interface UserClock {
   /** Undefined for input that is read long after it was written, such as a file. Relative times are then rejected. */
   readonly nowMs: number | undefined
   /** The UTC offset of the user's time zone at `atMs`, positive east of Greenwich. */
@@ -18,20 +18,21 @@ const MINUTE_MS = 60 * SECOND_MS
 const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
 
-class NotUnderstood extends Error {}
+class DateParseError extends Error {}
 
-export function parsePointInTime(text: string, clock: WritersClock): PointInTime {
+export function parsePointInTime(text: string, clock: UserClock): PointInTime {
   try {
-    const timeMs = counted(text.trim()) ?? relative(text.trim(), clock) ?? dated(text, clock)
+    const timeMs =
+      parseUnixTimestamp(text.trim()) ?? parseRelativeTime(text.trim(), clock) ?? parseCalendarDate(text, clock)
     if (timeMs !== undefined) return { ok: true, timeMs }
-    return { ok: false, message: `${text} is not a date; ${howTo(clock)}` }
+    return { ok: false, message: `${text} is not a date; ${dateFormatHint(clock)}` }
   } catch (error) {
-    if (!(error instanceof NotUnderstood)) throw error
+    if (!(error instanceof DateParseError)) throw error
     return { ok: false, message: error.message }
   }
 }
 
-function howTo({ nowMs }: WritersClock): string {
+function dateFormatHint({ nowMs }: UserClock): string {
   const since = nowMs === undefined ? '' : ', yesterday, -1h'
   return `write it like 2026-01-31, 2026-01-31T12:00 or 2026-01-31T12:00:00Z${since}`
 }
@@ -39,13 +40,13 @@ function howTo({ nowMs }: WritersClock): string {
 // Unix timestamps
 
 /** Parses a Unix timestamp: 10 digits are seconds and 13 digits are milliseconds, both covering 2001 to 2286. */
-function counted(text: string): number | undefined {
+function parseUnixTimestamp(text: string): number | undefined {
   if (text === '0') return 0
   const [, seconds, fraction = ''] = /^(\d{10})(?:\.(\d+))?$/.exec(text) ?? []
   if (seconds !== undefined) return Number(seconds) * SECOND_MS + thousandths(fraction)
   if (/^\d{13}$/.test(text)) return Number(text)
   if (!/^\d+$/.test(text) || text.length === 8) return undefined
-  throw new NotUnderstood(`${text} is not a date, nor seconds (10 digits) or milliseconds (13 digits) since 1970`)
+  throw new DateParseError(`${text} is not a date, nor seconds (10 digits) or milliseconds (13 digits) since 1970`)
 }
 
 function thousandths(fraction: string): number {
@@ -63,7 +64,7 @@ const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [
   [/^(w|weeks?)$/, 7 * DAY_MS],
 ]
 
-function relative(text: string, clock: WritersClock): number | undefined {
+function parseRelativeTime(text: string, clock: UserClock): number | undefined {
   const { nowMs } = clock
   if (nowMs === undefined) return undefined
   const lower = text.toLowerCase()
@@ -84,11 +85,11 @@ function durationMs(text: string, length: string): number {
   let ms = 0
   const rest = length.replaceAll(/(\d+(?:\.\d+)?)\s*([a-z]+)\s*/g, (_, amount: string, name: string) => {
     const unit = UNITS.find(([pattern]) => pattern.test(name))
-    if (unit === undefined) throw new NotUnderstood(`${text}: ${name} is not one of ms, s, m, h, d, w`)
+    if (unit === undefined) throw new DateParseError(`${text}: ${name} is not one of ms, s, m, h, d, w`)
     ms += Number(amount) * unit[1]
     return ''
   })
-  if (rest !== '') throw new NotUnderstood(`${text} has no unit; write it like -90m, -1h or -2d`)
+  if (rest !== '') throw new DateParseError(`${text} has no unit; write it like -90m, -1h or -2d`)
   return Math.round(ms)
 }
 
@@ -106,7 +107,7 @@ const MONTH_DAY = new RegExp(`^(?:[a-z]+,? +)?${MONTH} +(\\d{1,2}),? +(\\d{4})(?
 /** As `date` prints it: `Sun Dec 20 08:00:00 UTC 2026`. */
 const YEAR_AT_THE_END = new RegExp(`^([a-z]+ )?(${MONTH} +\\d{1,2}) +(\\d.*) (\\d{4})$`, 'i')
 
-function dated(untrimmed: string, clock: WritersClock): number | undefined {
+function parseCalendarDate(untrimmed: string, clock: UserClock): number | undefined {
   const text = untrimmed.trim().replace(YEAR_AT_THE_END, '$2 $5 $4')
   const first = YEAR_FIRST.exec(text)
   if (first !== null) {
@@ -117,7 +118,7 @@ function dated(untrimmed: string, clock: WritersClock): number | undefined {
   const last = YEAR_LAST.exec(text)
   if (last !== null) {
     const [, one, , other, year = '', time] = last
-    return atTime(text, eitherWay(text, Number(one), Number(other), year), time, clock)
+    return atTime(text, resolveDayMonthOrder(text, Number(one), Number(other), year), time, clock)
   }
   const dayFirst = DAY_MONTH.exec(text)
   const [, day, month, year, time] = dayFirst ?? swapped(MONTH_DAY.exec(text)) ?? []
@@ -131,14 +132,14 @@ function swapped(match: RegExpExecArray | null): (string | undefined)[] | undefi
 }
 
 /** Parses a date that ends with the year as day-first or month-first, whichever is valid. Throws if it is ambiguous. */
-function eitherWay(text: string, one: number, other: number, year: string): number {
+function resolveDayMonthOrder(text: string, one: number, other: number, year: string): number {
   if (year.length === 2) {
-    throw new NotUnderstood(`${text}: write the year with four digits, and first, like 2026-01-31`)
+    throw new DateParseError(`${text}: write the year with four digits, and first, like 2026-01-31`)
   }
   if (one === other || one > 12) return startOfDay(text, Number(year), other, one)
   if (other > 12) return startOfDay(text, Number(year), one, other)
   const [dayFirst, monthFirst] = [dateText(year, other, one), dateText(year, one, other)]
-  throw new NotUnderstood(`${text} is ambiguous; write ${dayFirst} or ${monthFirst}`)
+  throw new DateParseError(`${text} is ambiguous; write ${dayFirst} or ${monthFirst}`)
 }
 
 function dateText(year: string, month: number, day: number): string {
@@ -147,11 +148,11 @@ function dateText(year: string, month: number, day: number): string {
 
 /** Returns midnight of the date in epoch milliseconds, as if local time were UTC. */
 function startOfDay(text: string, year: number, month: number, day: number): number {
-  if (month < 1 || month > 12) throw new NotUnderstood(`${text}: there is no month ${month}`)
+  if (month < 1 || month > 12) throw new DateParseError(`${text}: there is no month ${month}`)
   const start = daysBefore(year, month)
   const length = (month === 12 ? daysBefore(year + 1, 1) : daysBefore(year, month + 1)) - start
   if (day < 1 || day > length) {
-    throw new NotUnderstood(`${text}: ${dateText(String(year), month, 1).slice(0, -3)} has ${length} days`)
+    throw new DateParseError(`${text}: ${dateText(String(year), month, 1).slice(0, -3)} has ${length} days`)
   }
   return (start + day - 1) * DAY_MS
 }
@@ -172,11 +173,11 @@ const TIME =
   /^(\d{1,2})(?::?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?)?(?: ?([ap])\.?m\.?)?(?: *(z|utc|gmt)?([+-]\d\d?(?::?\d\d)?)?)$/i
 
 /** Adds the optional time of day to `day`. The result is in the user's time zone unless `time` has its own UTC offset. */
-function atTime(text: string, day: number, time: string | undefined, clock: WritersClock): number {
+function atTime(text: string, day: number, time: string | undefined, clock: UserClock): number {
   if (time === undefined) return fromLocal(day, clock)
   const match = TIME.exec(time.trim())
   if (match === null) {
-    throw new NotUnderstood(`${text}: ${time} is not a time; write it like 12:00, 12:00:00Z or 12:00+01:00`)
+    throw new DateParseError(`${text}: ${time} is not a time; write it like 12:00, 12:00:00Z or 12:00+01:00`)
   }
   const [, hours, minutes = '0', seconds = '0', fraction = '', half, utc, offset] = match
   const hour = half === undefined ? Number(hours) : (Number(hours) % 12) + (/p/i.test(half) ? 12 : 0)
@@ -184,7 +185,7 @@ function atTime(text: string, day: number, time: string | undefined, clock: Writ
     hour * HOUR_MS + Number(minutes) * MINUTE_MS + Number(seconds) * SECOND_MS + thousandths(fraction)
   const isTime = Number(minutes) < 60 && Number(seconds) < 60 && sinceMidnight <= DAY_MS
   if (!isTime || (half !== undefined && (Number(hours) > 12 || Number(hours) === 0))) {
-    throw new NotUnderstood(`${text}: there is no such time of day`)
+    throw new DateParseError(`${text}: there is no such time of day`)
   }
   if (utc === undefined && offset === undefined) return fromLocal(day + sinceMidnight, clock)
   return day + sinceMidnight - offsetOf(offset ?? '+0')
@@ -202,7 +203,7 @@ function offsetOf(text: string): number {
  * Converts local time to UTC like `Date`: a time skipped by daylight saving moves forward, and a repeated time means its first
  * occurrence.
  */
-function fromLocal(localMs: number, clock: WritersClock): number {
+function fromLocal(localMs: number, clock: UserClock): number {
   const before = clock.offsetMs(localMs - DAY_MS)
   const after = clock.offsetMs(localMs + DAY_MS)
   const isOfAfter = clock.offsetMs(localMs - before) !== before

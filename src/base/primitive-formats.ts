@@ -19,7 +19,7 @@ export type PrimitiveFormat = (typeof PRIMITIVE_FORMATS)[number]
 export type BinaryFormat = Exclude<PrimitiveFormat, 'string'>
 
 /** A decoded key or value. It has either `error`, or both `text` and `json`. */
-export interface PrimitivePart {
+export interface DecodedPrimitive {
   readonly format: BinaryFormat
   readonly text?: string
   readonly json?: string
@@ -140,7 +140,7 @@ export function formatsOfSize(size: number): BinaryFormat[] {
 }
 
 /** Decodes a key or value. `uuid` also accepts the 16 bytes of `uuid-bytes`; the result names the format that was used. */
-export function decodePrimitive(bytes: Uint8Array, wanted: BinaryFormat): PrimitivePart {
+export function decodePrimitive(bytes: Uint8Array, wanted: BinaryFormat): DecodedPrimitive {
   const format = wanted === 'uuid' && bytes.length === 16 ? 'uuid-bytes' : wanted
   const { size = bytes.length, decode } = SERDES[format]
   if (size !== bytes.length) {

@@ -14,7 +14,7 @@ const CLUSTER_SPACING = 100
 export const RETIRED_PRODUCER_IDS_FROM = 2 ** 52
 
 /** The allocator refuses to skip further than this, so it never reaches the retired ids. */
-export const USED_BELOW_MAX = 3 * 2 ** 50
+export const PRODUCER_ID_SKIP_MAX = 3 * 2 ** 50
 
 /** The lowest producer id that a cluster may assign. It is positive and derived pseudo-randomly from the cluster id. */
 export const producerIdFloor = (clusterId: string): number =>
@@ -24,9 +24,9 @@ export const producerIdFloor = (clusterId: string): number =>
  * Returns the start of the next block of producer ids. `next` is the first unassigned id, and another cluster has used ids below
  * `usedBelow`.
  */
-export function firstProducerId(next: number, usedBelow: number): number {
+export function nextProducerIdBlockStart(next: number, usedBelow: number): number {
   return usedBelow > 0 && next < usedBelow + LEAP ? Math.max(next, usedBelow) + LEAP : next
 }
 
 /** Whether the block that ends at `end` was allocated before a leap, given that the cluster has assigned all ids below `next`. */
-export const isBeforeLeap = (end: number, next: number): boolean => next - end >= LEAP / 2
+export const isProducerIdBlockStale = (end: number, next: number): boolean => next - end >= LEAP / 2

@@ -1,6 +1,6 @@
 // Finds the duplicates in a list in linear time, because a request may name every topic in the cluster.
 
-export function repeated<T>(items: Iterable<T>): ReadonlySet<T> {
+export function duplicatesIn<T>(items: Iterable<T>): ReadonlySet<T> {
   const seen = new Set<T>()
   const twice = new Set<T>()
   for (const item of items) {

@@ -62,18 +62,18 @@ export interface BatchAnchor {
 }
 
 /** A sentinel offset for a write during promotion. It only queries the log end offset and does not seal the log. */
-export const WITHOUT_SEALING = -1
+export const QUERY_LOG_END_OFFSET = -1
 
 export const SOURCE_EPOCHS_MAX = 64
 export const STOP_REASON_LENGTH_MAX = 500
 
 /** The prefix of a stop reason that is transient and clears automatically. */
-export const WAITING = 'waiting: '
+export const TRANSIENT_STOP_PREFIX = 'waiting: '
 
-export const isStoppedForGood = ({ stopped }: PartitionLink): boolean =>
-  stopped !== null && !stopped.startsWith(WAITING)
+export const isLinkStoppedPermanently = ({ stopped }: PartitionLink): boolean =>
+  stopped !== null && !stopped.startsWith(TRANSIENT_STOP_PREFIX)
 
-export const unreportedPartition = (index: number): PartitionLink => ({
+export const initialPartitionLink = (index: number): PartitionLink => ({
   index,
   end: 0,
   copiedEnd: -1,
@@ -86,7 +86,7 @@ export const unreportedPartition = (index: number): PartitionLink => ({
 })
 
 /** The number of source offsets not yet copied, as of the last report. */
-export const knownLagOf = ({ sourceEnd, end, copiedEnd }: PartitionLink): number =>
+export const reportedLinkLag = ({ sourceEnd, end, copiedEnd }: PartitionLink): number =>
   Math.max(0, sourceEnd - (copiedEnd < 0 ? end : copiedEnd))
 
 /** True until the topic is promoted. While it is linked, only the link may write to it. */

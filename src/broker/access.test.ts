@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS, type KnownApi } from '../protocol/apis.ts'
-import { errorFinder } from '../protocol/error-fields.ts'
+import { compileErrorCodeFinder } from '../protocol/error-fields.ts'
 import type { AnyApi } from '../protocol/message.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { AclResource, type Needs, OPERATIONS_ON } from '../security/rights.ts'
+import { AclResource, type RequiredPermissions, ACL_OPERATIONS_BY_RESOURCE } from '../security/rights.ts'
 import { servedApis } from './api-table.ts'
 import type { Services } from './services.ts'
 import { type AccessCase, accessCases } from './testing/access-cases.ts'
-import { accessRig, allGroups, right, type Rule } from './testing/access-rig.ts'
+import { accessRig, succeedingGroupCoordinator, aclCheckText, type AuthorizerRule } from './testing/access-rig.ts'
 import { beginTransaction } from './testing/begin-transaction.ts'
 
 async function codesOf(
@@ -25,7 +25,7 @@ async function codesOf(
   for (const version of versions) {
     const codes = new Set<number>()
     const answer: unknown = await client.send(api, version, { ...request, ...named })
-    errorFinder(api.response.node)(answer, (code) => codes.add(code))
+    compileErrorCodeFinder(api.response.node)(answer, (code) => codes.add(code))
     told.push([...codes].toSorted((a, b) => a - b))
   }
   return told
@@ -55,29 +55,33 @@ test('a principal without ACLs gets the same errors as from Kafka, for every API
 })
 
 /** APIs that report the authorized operations of a resource check every operation on it. */
-const TELLING: Partial<Record<KnownApi, AclResource>> = {
+const REPORTS_AUTHORIZED_OPERATIONS: Partial<Record<KnownApi, AclResource>> = {
   DescribeTopicPartitions: AclResource.topic,
   DescribeCluster: AclResource.cluster,
   Metadata: AclResource.cluster,
 }
 
-function statedBy(name: KnownApi, needs: Needs): Set<string> {
+function statedBy(name: KnownApi, needs: RequiredPermissions): Set<string> {
   const stated = new Set<string>()
   if (needs === 'nothing') return stated
-  if ('request' in needs) return stated.add(right(needs.request, AclResource.cluster))
+  if ('request' in needs) return stated.add(aclCheckText(needs.request, AclResource.cluster))
   for (const [resource, operations] of Object.entries(needs.each)) {
-    for (const one of operations) stated.add(right(one, AclResource[resource as keyof typeof AclResource]))
+    for (const one of operations) stated.add(aclCheckText(one, AclResource[resource as keyof typeof AclResource]))
   }
-  const told = TELLING[name]
-  for (const one of told === undefined ? [] : OPERATIONS_ON[told]) stated.add(right(one, told!))
+  const told = REPORTS_AUTHORIZED_OPERATIONS[name]
+  for (const one of told === undefined ? [] : ACL_OPERATIONS_BY_RESOURCE[told]) stated.add(aclCheckText(one, told!))
   return stated
 }
 
 test('each API checks exactly the ACLs that its table entry declares', async (t) => {
   const all = await accessRig(t)
   const { rig, authorizer } = all
-  const table = servedApis({ env: rig.env, authorizer, groups: allGroups } as unknown as Services)
-  const rules: readonly Rule[] = [() => false, (_operation, resource) => resource !== AclResource.cluster, () => true]
+  const table = servedApis({ env: rig.env, authorizer, groups: succeedingGroupCoordinator } as unknown as Services)
+  const rules: readonly AuthorizerRule[] = [
+    () => false,
+    (_operation, resource) => resource !== AclResource.cluster,
+    () => true,
+  ]
   assert.equal(table.length, names.length)
   await beginTransaction(rig, 'open', 'there')
   for (const { name, needs } of table) {

@@ -2,13 +2,13 @@
 // no other API. It has the same keys as the codec's table, so that none is forgotten.
 
 import { APIS, type KnownApi } from '../protocol/apis.ts'
-import { AclOperation, type NeedsOfEach } from '../security/rights.ts'
+import { AclOperation, type PerResourcePermissions } from '../security/rights.ts'
 import { consumerGroupApis } from './api-tables/consumer-group.ts'
 import { membershipApis } from './api-tables/membership.ts'
 import { shareFetchApis } from './api-tables/share-fetch.ts'
 import { shareGroupApis } from './api-tables/share-group.ts'
 import { transactionApis } from './api-tables/transaction.ts'
-import { served, type ServedApi } from './dispatcher.ts'
+import { serveApi, type ServedApi } from './dispatcher.ts'
 import { AlterClientQuotasHandler } from './handlers/alter-client-quotas.ts'
 import { AlterConfigsHandler } from './handlers/alter-configs.ts'
 import { AlterUserScramCredentialsHandler } from './handlers/alter-user-scram-credentials.ts'
@@ -57,21 +57,21 @@ const { read, write, create, alter, describe, delete: remove } = AclOperation
 const { describeConfigs, alterConfigs, clusterAction, idempotentWrite } = AclOperation
 
 /** Configs belong to a topic, to a group, or to the cluster. */
-const configs = (operation: AclOperation): NeedsOfEach => ({
+const configs = (operation: AclOperation): PerResourcePermissions => ({
   topic: [operation],
   group: [operation],
   cluster: [operation],
 })
 
 /** Write is needed on the dead-letter topic that a group's configs name. */
-const changedConfigs: NeedsOfEach = { ...configs(alterConfigs), topic: [alterConfigs, write] }
+const changedConfigs: PerResourcePermissions = { ...configs(alterConfigs), topic: [alterConfigs, write] }
 
 export function servedApis(services: Services): readonly ServedApi[] {
   const versions = new ApiVersionsHandler(services, () => advertised(table))
   const table: ApiTable = {
-    ApiVersions: served(APIS.ApiVersions, versions, 'nothing'),
-    SaslHandshake: served(APIS.SaslHandshake, new SaslHandshakeHandler(), 'nothing'),
-    SaslAuthenticate: served(APIS.SaslAuthenticate, new SaslAuthenticateHandler(), 'nothing'),
+    ApiVersions: serveApi(APIS.ApiVersions, versions, 'nothing'),
+    SaslHandshake: serveApi(APIS.SaslHandshake, new SaslHandshakeHandler(), 'nothing'),
+    SaslAuthenticate: serveApi(APIS.SaslAuthenticate, new SaslAuthenticateHandler(), 'nothing'),
     ...recordApis(services),
     ...groupApis(services),
     ...topicApis(services),
@@ -89,27 +89,27 @@ export function servedApis(services: Services): readonly ServedApi[] {
 /** The APIs that producers and consumers use. */
 function recordApis(services: Services) {
   return {
-    Produce: served(
+    Produce: serveApi(
       APIS.Produce,
       new ProduceHandler(services),
       { each: { topic: [write], transactionalId: [write] } },
       { minVersion: PRODUCE_VERSION_MIN },
     ),
-    Fetch: served(APIS.Fetch, new FetchHandler(services), { each: { topic: [read] } }),
-    ListOffsets: served(APIS.ListOffsets, new ListOffsetsHandler(services), { each: { topic: [describe] } }),
-    Metadata: served(APIS.Metadata, new MetadataHandler(services), {
+    Fetch: serveApi(APIS.Fetch, new FetchHandler(services), { each: { topic: [read] } }),
+    ListOffsets: serveApi(APIS.ListOffsets, new ListOffsetsHandler(services), { each: { topic: [describe] } }),
+    Metadata: serveApi(APIS.Metadata, new MetadataHandler(services), {
       each: { topic: [describe, create], cluster: [describe, create] },
     }),
-    DescribeTopicPartitions: served(APIS.DescribeTopicPartitions, new DescribeTopicPartitionsHandler(services), {
+    DescribeTopicPartitions: serveApi(APIS.DescribeTopicPartitions, new DescribeTopicPartitionsHandler(services), {
       each: { topic: [describe] },
     }),
-    InitProducerId: served(APIS.InitProducerId, new InitProducerIdHandler(services), {
+    InitProducerId: serveApi(APIS.InitProducerId, new InitProducerIdHandler(services), {
       each: { transactionalId: [write], topic: [write], cluster: [idempotentWrite] },
     }),
-    OffsetForLeaderEpoch: served(APIS.OffsetForLeaderEpoch, new OffsetForLeaderEpochHandler(services), {
+    OffsetForLeaderEpoch: serveApi(APIS.OffsetForLeaderEpoch, new OffsetForLeaderEpochHandler(services), {
       each: { topic: [describe], cluster: [clusterAction] },
     }),
-    FindCoordinator: served(APIS.FindCoordinator, new FindCoordinatorHandler(services), {
+    FindCoordinator: serveApi(APIS.FindCoordinator, new FindCoordinatorHandler(services), {
       each: { group: [describe], transactionalId: [describe] },
     }),
   } satisfies Partial<ApiTable>
@@ -118,40 +118,40 @@ function recordApis(services: Services) {
 function groupApis(services: Services) {
   const groups = groupApiHandlers(services)
   return {
-    OffsetCommit: served(APIS.OffsetCommit, groups.offsetCommit, { each: { group: [read], topic: [read] } }),
-    OffsetFetch: served(APIS.OffsetFetch, groups.offsetFetch, { each: { group: [describe], topic: [describe] } }),
-    JoinGroup: served(APIS.JoinGroup, groups.joinGroup, { each: { group: [read] } }),
-    Heartbeat: served(APIS.Heartbeat, groups.heartbeat, { each: { group: [read] } }),
-    LeaveGroup: served(APIS.LeaveGroup, groups.leaveGroup, { each: { group: [read] } }),
-    SyncGroup: served(APIS.SyncGroup, groups.syncGroup, { each: { group: [read] } }),
-    DescribeGroups: served(APIS.DescribeGroups, groups.describeGroups, { each: { group: [describe] } }),
-    ListGroups: served(APIS.ListGroups, groups.listGroups, { each: { group: [describe], cluster: [describe] } }),
-    DeleteGroups: served(APIS.DeleteGroups, groups.deleteGroups, { each: { group: [remove] } }),
-    OffsetDelete: served(APIS.OffsetDelete, groups.offsetDelete, { each: { group: [remove], topic: [read] } }),
+    OffsetCommit: serveApi(APIS.OffsetCommit, groups.offsetCommit, { each: { group: [read], topic: [read] } }),
+    OffsetFetch: serveApi(APIS.OffsetFetch, groups.offsetFetch, { each: { group: [describe], topic: [describe] } }),
+    JoinGroup: serveApi(APIS.JoinGroup, groups.joinGroup, { each: { group: [read] } }),
+    Heartbeat: serveApi(APIS.Heartbeat, groups.heartbeat, { each: { group: [read] } }),
+    LeaveGroup: serveApi(APIS.LeaveGroup, groups.leaveGroup, { each: { group: [read] } }),
+    SyncGroup: serveApi(APIS.SyncGroup, groups.syncGroup, { each: { group: [read] } }),
+    DescribeGroups: serveApi(APIS.DescribeGroups, groups.describeGroups, { each: { group: [describe] } }),
+    ListGroups: serveApi(APIS.ListGroups, groups.listGroups, { each: { group: [describe], cluster: [describe] } }),
+    DeleteGroups: serveApi(APIS.DeleteGroups, groups.deleteGroups, { each: { group: [remove] } }),
+    OffsetDelete: serveApi(APIS.OffsetDelete, groups.offsetDelete, { each: { group: [remove], topic: [read] } }),
   } satisfies Partial<ApiTable>
 }
 
 /** Topic administration and configs. */
 function topicApis(services: Services) {
   return {
-    CreateTopics: served(APIS.CreateTopics, new CreateTopicsHandler(services), {
+    CreateTopics: serveApi(APIS.CreateTopics, new CreateTopicsHandler(services), {
       each: { topic: [create, describeConfigs], cluster: [create] },
     }),
-    DeleteTopics: served(APIS.DeleteTopics, new DeleteTopicsHandler(services), {
+    DeleteTopics: serveApi(APIS.DeleteTopics, new DeleteTopicsHandler(services), {
       each: { topic: [remove, describe], cluster: [remove] },
     }),
-    DeleteRecords: served(APIS.DeleteRecords, new DeleteRecordsHandler(services), { each: { topic: [remove] } }),
-    CreatePartitions: served(APIS.CreatePartitions, new CreatePartitionsHandler(services), {
+    DeleteRecords: serveApi(APIS.DeleteRecords, new DeleteRecordsHandler(services), { each: { topic: [remove] } }),
+    CreatePartitions: serveApi(APIS.CreatePartitions, new CreatePartitionsHandler(services), {
       each: { topic: [alter] },
     }),
-    DescribeConfigs: served(APIS.DescribeConfigs, new DescribeConfigsHandler(services), {
+    DescribeConfigs: serveApi(APIS.DescribeConfigs, new DescribeConfigsHandler(services), {
       each: configs(describeConfigs),
     }),
-    AlterConfigs: served(APIS.AlterConfigs, new AlterConfigsHandler(services), { each: changedConfigs }),
-    IncrementalAlterConfigs: served(APIS.IncrementalAlterConfigs, new IncrementalAlterConfigsHandler(services), {
+    AlterConfigs: serveApi(APIS.AlterConfigs, new AlterConfigsHandler(services), { each: changedConfigs }),
+    IncrementalAlterConfigs: serveApi(APIS.IncrementalAlterConfigs, new IncrementalAlterConfigsHandler(services), {
       each: changedConfigs,
     }),
-    ListConfigResources: served(APIS.ListConfigResources, new ListConfigResourcesHandler(services), {
+    ListConfigResources: serveApi(APIS.ListConfigResources, new ListConfigResourcesHandler(services), {
       request: describeConfigs,
     }),
   } satisfies Partial<ApiTable>
@@ -159,31 +159,33 @@ function topicApis(services: Services) {
 
 function clusterApis(services: Services) {
   return {
-    DescribeAcls: served(APIS.DescribeAcls, new DescribeAclsHandler(services), { request: describe }),
-    CreateAcls: served(APIS.CreateAcls, new CreateAclsHandler(services), { request: alter }),
-    DeleteAcls: served(APIS.DeleteAcls, new DeleteAclsHandler(services), { request: alter }),
-    DescribeLogDirs: served(APIS.DescribeLogDirs, new DescribeLogDirsHandler(services), { request: describe }),
-    ElectLeaders: served(APIS.ElectLeaders, new ElectLeadersHandler(services), { request: alter }),
-    DescribeClientQuotas: served(APIS.DescribeClientQuotas, new DescribeClientQuotasHandler(services), {
+    DescribeAcls: serveApi(APIS.DescribeAcls, new DescribeAclsHandler(services), { request: describe }),
+    CreateAcls: serveApi(APIS.CreateAcls, new CreateAclsHandler(services), { request: alter }),
+    DeleteAcls: serveApi(APIS.DeleteAcls, new DeleteAclsHandler(services), { request: alter }),
+    DescribeLogDirs: serveApi(APIS.DescribeLogDirs, new DescribeLogDirsHandler(services), { request: describe }),
+    ElectLeaders: serveApi(APIS.ElectLeaders, new ElectLeadersHandler(services), { request: alter }),
+    DescribeClientQuotas: serveApi(APIS.DescribeClientQuotas, new DescribeClientQuotasHandler(services), {
       request: describeConfigs,
     }),
-    AlterClientQuotas: served(APIS.AlterClientQuotas, new AlterClientQuotasHandler(services), {
+    AlterClientQuotas: serveApi(APIS.AlterClientQuotas, new AlterClientQuotasHandler(services), {
       request: alterConfigs,
     }),
-    DescribeUserScramCredentials: served(
+    DescribeUserScramCredentials: serveApi(
       APIS.DescribeUserScramCredentials,
       new DescribeUserScramCredentialsHandler(services),
       { request: describe },
     ),
-    AlterUserScramCredentials: served(APIS.AlterUserScramCredentials, new AlterUserScramCredentialsHandler(services), {
-      request: alter,
-    }),
-    DescribeQuorum: served(APIS.DescribeQuorum, new DescribeQuorumHandler(services), { request: describe }),
-    UpdateFeatures: served(APIS.UpdateFeatures, new UpdateFeaturesHandler(services), { request: alter }),
-    DescribeCluster: served(APIS.DescribeCluster, new DescribeClusterHandler(services), {
+    AlterUserScramCredentials: serveApi(
+      APIS.AlterUserScramCredentials,
+      new AlterUserScramCredentialsHandler(services),
+      { request: alter },
+    ),
+    DescribeQuorum: serveApi(APIS.DescribeQuorum, new DescribeQuorumHandler(services), { request: describe }),
+    UpdateFeatures: serveApi(APIS.UpdateFeatures, new UpdateFeaturesHandler(services), { request: alter }),
+    DescribeCluster: serveApi(APIS.DescribeCluster, new DescribeClusterHandler(services), {
       each: { cluster: [describe] },
     }),
-    DescribeProducers: served(APIS.DescribeProducers, new DescribeProducersHandler(services), {
+    DescribeProducers: serveApi(APIS.DescribeProducers, new DescribeProducersHandler(services), {
       each: { topic: [read] },
     }),
   } satisfies Partial<ApiTable>
@@ -192,12 +194,12 @@ function clusterApis(services: Services) {
 /** Operations on a principal's own tokens need no ACL. */
 function tokenApis(services: Services) {
   return {
-    CreateDelegationToken: served(APIS.CreateDelegationToken, new CreateDelegationTokenHandler(services), {
+    CreateDelegationToken: serveApi(APIS.CreateDelegationToken, new CreateDelegationTokenHandler(services), {
       each: { user: [AclOperation.createTokens] },
     }),
-    RenewDelegationToken: served(APIS.RenewDelegationToken, new RenewDelegationTokenHandler(services), 'nothing'),
-    ExpireDelegationToken: served(APIS.ExpireDelegationToken, new ExpireDelegationTokenHandler(services), 'nothing'),
-    DescribeDelegationToken: served(APIS.DescribeDelegationToken, new DescribeDelegationTokenHandler(services), {
+    RenewDelegationToken: serveApi(APIS.RenewDelegationToken, new RenewDelegationTokenHandler(services), 'nothing'),
+    ExpireDelegationToken: serveApi(APIS.ExpireDelegationToken, new ExpireDelegationTokenHandler(services), 'nothing'),
+    DescribeDelegationToken: serveApi(APIS.DescribeDelegationToken, new DescribeDelegationTokenHandler(services), {
       each: { delegationToken: [describe], user: [AclOperation.describeTokens] },
     }),
   } satisfies Partial<ApiTable>

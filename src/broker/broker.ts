@@ -14,10 +14,10 @@ import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import type { LogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
-import { asksForLogin, type SecurityProtocol } from '../security/security-protocol.ts'
+import { protocolUsesSasl, type SecurityProtocol } from '../security/security-protocol.ts'
 import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
-import type { Share } from '../share/share.ts'
+import type { ShareManager } from '../share/share.ts'
 import { servedApis } from './api-table.ts'
 import { linkApis } from './api-tables/link.ts'
 import { ClientListener } from './connection/client-listener.ts'
@@ -31,11 +31,11 @@ import type { ListenerEncryption } from './listener-encryption.ts'
 import { LeaderBalance } from './leader-balance.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
 import { ListenerLogins } from './login/listener-logins.ts'
-import { loginsOf } from './login/logins.ts'
+import { createLoginFactory } from './login/logins.ts'
 import { openRegistry } from './open-registry.ts'
-import { openShare, tellShareOfChange } from './open-share.ts'
+import { openShare, notifyShareOfMetadataChange } from './open-share.ts'
 import { PasswordChecks } from './login/password-checks.ts'
-import { Revocations } from './login/revocations.ts'
+import { RevokedSessionCloser } from './login/revocations.ts'
 import { endsRestore, openTransactions } from './open-transactions.ts'
 import { type RemoteLogOf, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
@@ -85,7 +85,7 @@ const LOG_INTERVAL_MS = 1_000
 
 export class Broker {
   readonly partitions: Partitions
-  readonly share: Share
+  readonly share: ShareManager
   readonly registry: RegistryService
   /** Partition leadership as this node sees it. */
   readonly cluster: ClusterView
@@ -95,12 +95,12 @@ export class Broker {
   readonly #services: Services
   readonly #listeners: readonly ClientListener[]
   /** Accepts connections from the nodes themselves, which act as Kafka clients on behalf of their own callers. */
-  readonly #nodes: ClientListener
+  readonly #internalListener: ClientListener
   readonly #housekeeping: Housekeeping
   #stopListening: (() => void) | undefined
   readonly #balance: LeaderBalance
   readonly #logins: ListenerLogins
-  readonly #revocations: Revocations
+  readonly #revocations: RevokedSessionCloser
   readonly #budgets: RequestBudgets
   readonly #throttling: Throttling
 
@@ -130,8 +130,11 @@ export class Broker {
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => {
-        const inForce = controller.brokerConfigs()
-        return { connectionsMax: inForce['max.connections'], connectionsPerHostMax: inForce['max.connections.per.ip'] }
+        const activeConfig = controller.brokerConfigs()
+        return {
+          connectionsMax: activeConfig['max.connections'],
+          connectionsPerHostMax: activeConfig['max.connections.per.ip'],
+        }
       },
       idleMsMax: config['connections.max.idle.ms'],
       limits: {
@@ -153,14 +156,14 @@ export class Broker {
       tokenSecrets: this.#services.tokenSecrets,
     }
     this.#listeners = options.listeners.map(({ name, bind, securityProtocol, encryption }) => {
-      const asked = asksForLogin(securityProtocol)
-        ? { beginLogin: loginsOf({ ...logins, ...this.#logins.add(name) }, dispatcher) }
+      const asked = protocolUsesSasl(securityProtocol)
+        ? { beginLogin: createLoginFactory({ ...logins, ...this.#logins.add(name) }, dispatcher) }
         : {}
       const own = { name, bind, encryption, ...this.#throttling.forClients }
       return new ClientListener({ ...shared, ...asked, ...own })
     })
-    this.#revocations = new Revocations(env, this.#listeners, this.#services.longPolls)
-    this.#nodes = new ClientListener({
+    this.#revocations = new RevokedSessionCloser(env, this.#listeners, this.#services.longPolls)
+    this.#internalListener = new ClientListener({
       ...shared,
       name: options.listeners[0]?.name ?? '',
       // Connection limits do not apply to nodes.
@@ -184,7 +187,7 @@ export class Broker {
       if (change.clientQuotasChanged) this.#throttling.changed()
       // A waiting fetch may have lost its Read ACL. End it, so that the next fetch is authorized again.
       if (change.accessRulesChanged) this.#services.longPolls.expire()
-      tellShareOfChange(this.share, change)
+      notifyShareOfMetadataChange(this.share, change)
       if (change.usersChanged) this.#revocations.usersChanged()
     })
     // Quotas may have changed since the constructor ran.
@@ -206,13 +209,13 @@ export class Broker {
   }
 
   serve(): void {
-    this.#nodes.serve()
+    this.#internalListener.serve()
     for (const listener of this.#listeners) listener.serve()
   }
 
   /** Serves a connection on which a node (possibly this one) is the client. It sees the first listener's addresses. */
   acceptNode(nodeId: number, connection: Connection): void {
-    this.#nodes.accept(connection, nodePrincipal(nodeId))
+    this.#internalListener.accept(connection, nodePrincipal(nodeId))
   }
 
   /** Shared with the HTTP API, so that a user has one quota on this node across both protocols. */
@@ -247,7 +250,7 @@ export class Broker {
    * and the controller afterwards.
    */
   async close(): Promise<void> {
-    const closing = [...this.#listeners, this.#nodes].map((listener) => listener.close())
+    const closing = [...this.#listeners, this.#internalListener].map((listener) => listener.close())
     // Long polls return the data they have.
     this.#services.longPolls.expire()
     await Promise.all(closing)

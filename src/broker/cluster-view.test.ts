@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { worthTrying } from './cluster-view.ts'
+import { brokersToAdvertise } from './cluster-view.ts'
 
 const brokers = [1, 2, 3].map((id) => ({ nodeId: asNodeId(id) }))
-const told = (...up: number[]) => worthTrying(brokers, (nodeId) => up.includes(nodeId)).map(({ nodeId }) => nodeId)
+const told = (...up: number[]) =>
+  brokersToAdvertise(brokers, (nodeId) => up.includes(nodeId)).map(({ nodeId }) => nodeId)
 
 test('a dead node is not advertised', () => {
   assert.deepEqual(told(1, 2, 3), [1, 2, 3])

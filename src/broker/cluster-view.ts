@@ -13,7 +13,7 @@ import type { Clock } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'
 import { inSyncCountOf } from '../replication/leader/in-sync.ts'
 import type { LogHost } from '../replicated-log/replicated-log.ts'
-import { SwitchingPartitions } from './switching-partitions.ts'
+import { VoterChangeElections } from './switching-partitions.ts'
 
 export interface NodeAddress {
   readonly nodeId: number
@@ -33,7 +33,7 @@ const NO_LEADER: KnownLeader = { leaderId: -1, leaderEpoch: -1 }
 export class ClusterView {
   readonly nodeId: NodeId
   readonly metadata: MetadataView
-  readonly switching: SwitchingPartitions
+  readonly switching: VoterChangeElections
   readonly #host: LogHost
 
   constructor(options: {
@@ -45,14 +45,14 @@ export class ClusterView {
     this.nodeId = options.nodeId
     this.metadata = options.metadata
     this.#host = options.host
-    this.switching = new SwitchingPartitions(options.clock, (node) => this.isUp(node))
+    this.switching = new VoterChangeElections(options.clock, (node) => this.isUp(node))
   }
 
   /** The nodes to advertise to clients of this listener, sorted by id. */
   nodes(listener: string): NodeAddress[] {
     const brokers = [...this.metadata.image.brokers.values()]
     return this.#addresses(
-      worthTrying(brokers, (nodeId) => this.#host.isUp(nodeId)),
+      brokersToAdvertise(brokers, (nodeId) => this.#host.isUp(nodeId)),
       listener,
     )
   }
@@ -139,7 +139,7 @@ export class ClusterView {
  * Returns the live brokers if they are a majority, otherwise all brokers. A node that cannot reach a majority cannot tell whether the
  * others are dead or it is isolated. If it advertised only itself, its clients would never find the others.
  */
-export function worthTrying<Broker extends { readonly nodeId: NodeId }>(
+export function brokersToAdvertise<Broker extends { readonly nodeId: NodeId }>(
   brokers: readonly Broker[],
   isUp: (nodeId: NodeId) => boolean,
 ): readonly Broker[] {

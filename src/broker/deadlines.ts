@@ -12,7 +12,7 @@ export interface PendingDeadline {
 }
 
 /** The minimum number of fired or cancelled deadlines before a cancellation sweeps them out. */
-const OVER_MIN = 256
+const SWEEP_THRESHOLD = 256
 
 export class Deadlines {
   readonly #clock: Clock
@@ -45,7 +45,7 @@ export class Deadlines {
     if (deadline.callback === undefined) return
     deadline.callback = undefined
     this.#waiting--
-    if (this.#all.length >= OVER_MIN + 2 * this.#waiting) this.#sweep()
+    if (this.#all.length >= SWEEP_THRESHOLD + 2 * this.#waiting) this.#sweep()
   }
 
   /** Fires all pending deadlines now. */

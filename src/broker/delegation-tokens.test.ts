@@ -6,8 +6,8 @@ import { BrokerConnection, CONNECTION_DEFAULTS } from '../client/connection.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import { AclResource } from '../security/rights.ts'
-import { Recorder } from './testing/access-rig.ts'
-import { logInOn, MECHANISMS, passwordOf, removalOf } from './testing/logins.ts'
+import { RecordingAuthorizer } from './testing/access-rig.ts'
+import { authenticatePlain, MECHANISMS, setPasswordChanges, deleteUserChanges } from './testing/logins.ts'
 import type { RawClient } from './testing/raw-client.ts'
 import { rigFor } from './testing/requests.ts'
 
@@ -17,7 +17,7 @@ const KEY = 'known to the nodes alone'
 const topics = { topics: [{ name: 'x' }], allowAutoTopicCreation: false }
 
 async function tokensRig(t: TestContext, key = KEY) {
-  const authorizer = new Recorder()
+  const authorizer = new RecordingAuthorizer()
   authorizer.may = (_operation, resource) => resource !== AclResource.user && resource !== AclResource.delegationToken
   const rig = await rigFor(t, {
     authorizer,
@@ -30,10 +30,10 @@ async function tokensRig(t: TestContext, key = KEY) {
   })
   const as = async (user: string): Promise<RawClient> => {
     if (!rig.controller.image.users.has(user)) {
-      await rig.controller.alterUsers(passwordOf(user, 'p'))
+      await rig.controller.alterUsers(setPasswordChanges(user, 'p'))
     }
     const client = await rig.connect(LISTENER)
-    await logInOn(client, user, 'p')
+    await authenticatePlain(client, user, 'p')
     return client
   }
   const port = rig.controller.image.brokers.get('1')!.listeners[0]!.port
@@ -149,7 +149,7 @@ test('connections end with their token, and tokens end with their user', async (
   )
   await assert.rejects(withToken(first.tokenId, first.hmac), /failed: the user, the password or the token is wrong/)
   const other = await withToken(second.tokenId, second.hmac)
-  await rig.controller.alterUsers(removalOf('alice'))
+  await rig.controller.alterUsers(deleteUserChanges('alice'))
   await assert.rejects(
     other.request(APIS.Metadata, () => topics),
     /closed/,

@@ -6,22 +6,29 @@ import { stackOfError } from '../base/error-text.ts'
 import type { Logger } from '../env/env.ts'
 import { API_VERSIONS_KEY, carriesRecords, PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { errorFinder } from '../protocol/error-fields.ts'
+import { compileErrorCodeFinder } from '../protocol/error-fields.ts'
 import { MissingBytes, ProtocolError } from '../protocol/errors.ts'
-import { decodeRequestHead, readRequestHeader, type RequestHeader } from '../protocol/headers.ts'
+import { decodeApiKeyAndVersion, readRequestHeader, type RequestHeader } from '../protocol/headers.ts'
 import type { MessageFormat } from '../protocol/message.ts'
 import { Reader } from '../protocol/reader.ts'
 import { encodeResponse } from '../protocol/requests.ts'
 import { allowsOnCluster, type Authorizer } from '../security/authorizer.ts'
-import type { Needs } from '../security/rights.ts'
-import { Accepted, CLOSE_CONNECTION, NO_REPLY, type Handled, type Outcome, type RequestContext } from './handler.ts'
-import type { LimitsOfUser } from './quotas/client-quotas.ts'
-import type { RequestCharge } from './quotas/request-charge.ts'
+import type { RequiredPermissions } from '../security/rights.ts'
+import {
+  Accepted,
+  CLOSE_CONNECTION,
+  NO_REPLY,
+  type HandlerReturn,
+  type HandlerOutcome,
+  type RequestContext,
+} from './handler.ts'
+import type { ConnectionQuotas } from './quotas/client-quotas.ts'
+import type { RequestQuotaCharge } from './quotas/request-charge.ts'
 import type { CountedRequest, RequestMetrics } from './request-metrics.ts'
 import { isRedirect } from './connection/misrouted-client.ts'
 
 /** What the connection does once all earlier responses have been written. */
-export interface Answer {
+export interface ConnectionReply {
   readonly kind: 'response' | 'none' | 'close'
   readonly chunks: readonly Uint8Array[]
   readonly bytes: number
@@ -33,22 +40,22 @@ export interface Answer {
   readonly onSent?: (() => void) | undefined
 }
 
-export interface Handling {
+export interface HandlerResult {
   /** Undefined if the response is delivered later, through `respond`. */
-  readonly answer: Answer | undefined
+  readonly answer: ConnectionReply | undefined
   /** True if the connection's next request may start before this one completes. */
   readonly accepted: boolean
 }
 
-export interface Started extends Handling {
+export interface DispatchResult extends HandlerResult {
   /** Undefined if metrics are disabled. */
   readonly counted: CountedRequest | undefined
 }
 
-interface Listening {
+interface DispatchHooks {
   readonly authorizer: Authorizer
   readonly log: Logger
-  readonly respond: (answer: Answer) => void
+  readonly respond: (answer: ConnectionReply) => void
   readonly onAccepted?: (() => void) | undefined
   /** Called for each error code in the response. */
   readonly onError: ((code: number) => void) | undefined
@@ -57,7 +64,7 @@ interface Listening {
 export interface ApiHandler<Request, Response> {
   /** Notes for client authors, mainly on differences from Kafka. Published in docs/reference/compatibility.md. */
   readonly notes: string
-  handle(context: RequestContext, request: Request): Handled<Response>
+  handle(context: RequestContext, request: Request): HandlerReturn<Response>
   /** Builds the error response for a request that failed as a whole. */
   failed(request: Request, error: ErrorCode, context: RequestContext): Response
   /** Returns a callback that releases the response's memory once it has been sent. The callback may never be called. */
@@ -77,11 +84,11 @@ export interface ServedApi {
   /** The minimum that ApiVersions reports. It is below `minVersion` if clients expect to see a lower one. */
   readonly advertisedMinVersion: number
   /** The ACL operations that the API checks. */
-  readonly needs: Needs
+  readonly needs: RequiredPermissions
   /** Validates a partly received request by decoding as much of it as has arrived. */
   examine(beginning: Reader, version: number): void
   /** Decodes and handles a request. `body` is positioned after the request header. */
-  start(context: RequestContext, correlationId: number, body: Reader, listening: Listening): Handling
+  start(context: RequestContext, correlationId: number, body: Reader, listening: DispatchHooks): HandlerResult
 }
 
 /** The connection's state, passed with each request. */
@@ -101,7 +108,7 @@ export interface RequestOrigin extends Pick<
   /** Monotonic time at which the request arrived. */
   readonly arrivedMs: number
   /** Undefined if no quotas apply. */
-  readonly limits: LimitsOfUser | undefined
+  readonly limits: ConnectionQuotas | undefined
 }
 
 interface ApiSchemas<Request, Response> {
@@ -118,19 +125,19 @@ interface ApiSchemas<Request, Response> {
  * the cluster (50,000 by default, topic names of up to 249 bytes) and take a few MB. Decoding multiplies their size in memory, so
  * this limit applies regardless of `socket.request.max.bytes`.
  */
-const REQUEST_BYTES_MAX_BUT_PRODUCE = 8 * 1024 * 1024
+const NON_PRODUCE_REQUEST_BYTES_MAX = 8 * 1024 * 1024
 
-export const NO_ANSWER: Answer = { kind: 'none', chunks: [], bytes: 0, throttleMs: 0 }
-const CLOSE: Answer = { ...NO_ANSWER, kind: 'close' }
+export const NO_ANSWER: ConnectionReply = { kind: 'none', chunks: [], bytes: 0, throttleMs: 0 }
+const CLOSE: ConnectionReply = { ...NO_ANSWER, kind: 'close' }
 
-export function served<Request, Response>(
+export function serveApi<Request, Response>(
   api: ApiSchemas<Request, Response>,
   handler: ApiHandler<Request, Response>,
-  needs: Needs,
+  needs: RequiredPermissions,
   { minVersion = api.minVersion }: { readonly minVersion?: number } = {},
 ): ServedApi {
   const needed = typeof needs === 'object' && 'request' in needs ? needs.request : undefined
-  const findErrors = errorFinder(api.response.node)
+  const findErrors = compileErrorCodeFinder(api.response.node)
   // Reused for every response, because allocating a closure each time would cost more than the search for errors.
   const errors: number[] = []
   const note = (code: number): void => void errors.push(code)
@@ -146,7 +153,7 @@ export function served<Request, Response>(
     start(context, correlationId, body, { authorizer, log, respond, onAccepted, onError }) {
       const { version, charge } = context
       const request = api.request.read(body, version)
-      const encode = (outcome: Outcome<Response>): Answer => {
+      const encode = (outcome: HandlerOutcome<Response>): ConnectionReply => {
         if (outcome === NO_REPLY) return NO_ANSWER
         if (outcome === CLOSE_CONNECTION) return CLOSE
         if (errors.length > 0) errors.length = 0
@@ -156,7 +163,7 @@ export function served<Request, Response>(
         const chunks = encodeResponse(api, version, correlationId, outcome, handler.bufferBytes?.(outcome))
         return response(chunks, redirects, handler.onceSent?.(outcome))
       }
-      const fail = (error: unknown): Answer => {
+      const fail = (error: unknown): ConnectionReply => {
         report(log, api.name, version, error)
         try {
           return encode(handler.failed(request, ErrorCode.UNKNOWN_SERVER_ERROR, context))
@@ -165,9 +172,9 @@ export function served<Request, Response>(
           return CLOSE
         }
       }
-      const answer = (outcome: Outcome<Response>): Answer => {
+      const answer = (outcome: HandlerOutcome<Response>): ConnectionReply => {
         try {
-          return charge === undefined ? encode(outcome) : charged(charge, outcome, encode)
+          return charge === undefined ? encode(outcome) : encodeWithThrottle(charge, outcome, encode)
         } catch (error) {
           return fail(error)
         }
@@ -183,7 +190,7 @@ export function served<Request, Response>(
           return { answer: answer(handled), accepted: true }
         }
         charge?.pause()
-        const complete = (outcome: Outcome<Response>): void => respond(answer(outcome))
+        const complete = (outcome: HandlerOutcome<Response>): void => respond(answer(outcome))
         const failed = (error: unknown): void => respond(fail(error))
         if (accepted) handled.onceCompleted(complete, failed)
         else {
@@ -202,11 +209,11 @@ export function served<Request, Response>(
 }
 
 /** Applies quotas: sets the throttle time in the response, and tells the connection how long to stay muted. */
-function charged<Response>(
-  charge: RequestCharge,
-  outcome: Outcome<Response>,
-  encode: (outcome: Outcome<Response>) => Answer,
-): Answer {
+function encodeWithThrottle<Response>(
+  charge: RequestQuotaCharge,
+  outcome: HandlerOutcome<Response>,
+  encode: (outcome: HandlerOutcome<Response>) => ConnectionReply,
+): ConnectionReply {
   if (outcome === CLOSE_CONNECTION) return CLOSE
   charge.resume()
   const throttleMs = charge.settle({ hasResponse: outcome !== NO_REPLY })
@@ -221,14 +228,18 @@ function report(log: Logger, api: string, version: number, error: unknown): void
   log.error('a request failed unexpectedly', { api, version, error: stackOfError(error) })
 }
 
-function response(chunks: readonly Uint8Array[], redirects: boolean, onSent: (() => void) | undefined): Answer {
+function response(
+  chunks: readonly Uint8Array[],
+  redirects: boolean,
+  onSent: (() => void) | undefined,
+): ConnectionReply {
   let bytes = 0
   for (const chunk of chunks) bytes += chunk.length
   return { kind: 'response', chunks, bytes, throttleMs: 0, redirects, onSent }
 }
 
 /** The interface through which a connection dispatches its requests. */
-export type RequestTaker = Pick<Dispatcher, 'admit' | 'examine' | 'start'>
+export type RequestDispatcher = Pick<Dispatcher, 'admit' | 'examine' | 'start'>
 
 export class Dispatcher {
   readonly #byKey: ReadonlyMap<number, ServedApi>
@@ -258,7 +269,7 @@ export class Dispatcher {
    * least its first REQUEST_HEAD_BYTES.
    */
   admit(head: Uint8Array, bytes: number): void {
-    this.#find(decodeRequestHead(head), bytes)
+    this.#find(decodeApiKeyAndVersion(head), bytes)
   }
 
   /** Like `admit`, but also decodes the part of the body that has arrived, which random bytes almost never pass. */
@@ -273,7 +284,7 @@ export class Dispatcher {
   }
 
   /** Throws ProtocolError if the connection must be closed. `respond` is called only for an asynchronous response. */
-  start(frame: Uint8Array, from: RequestOrigin, respond: (answer: Answer) => void): Started {
+  start(frame: Uint8Array, from: RequestOrigin, respond: (answer: ConnectionReply) => void): DispatchResult {
     const reader = new Reader(frame)
     const header = readRequestHeader(reader)
     const { clientId, correlationId } = header
@@ -313,9 +324,9 @@ export class Dispatcher {
   #find(header: Pick<RequestHeader, 'apiKey' | 'apiVersion'>, bytes: number): ServedApi | undefined {
     const api = this.#byKey.get(header.apiKey)
     if (api === undefined) throw new ProtocolError(`API ${header.apiKey} is not served`)
-    if (!carriesRecords(api.key) && bytes > REQUEST_BYTES_MAX_BUT_PRODUCE) {
+    if (!carriesRecords(api.key) && bytes > NON_PRODUCE_REQUEST_BYTES_MAX) {
       throw new ProtocolError(
-        `the ${api.name} request has ${bytes} bytes, but at most ${REQUEST_BYTES_MAX_BUT_PRODUCE} are allowed`,
+        `the ${api.name} request has ${bytes} bytes, but at most ${NON_PRODUCE_REQUEST_BYTES_MAX} are allowed`,
       )
     }
     if (header.apiVersion >= api.minVersion && header.apiVersion <= api.maxVersion) return api

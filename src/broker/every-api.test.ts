@@ -7,8 +7,8 @@ import { API_VERSIONS_KEY } from '../protocol/api-keys.ts'
 import { APIS } from '../protocol/apis.ts'
 import type { AnyApi } from '../protocol/message.ts'
 import { decodeResponse, encodeRequest } from '../protocol/requests.ts'
-import { generate, type Values } from '../protocol/testing/generate.ts'
-import { seeded, type Random } from '../protocol/testing/random.ts'
+import { generateRandomMessage, type Values } from '../protocol/testing/generate.ts'
+import { mulberry32, type Random } from '../protocol/testing/random.ts'
 import { openRig } from './testing/rig.ts'
 
 const REQUESTS_PER_VERSION = 6
@@ -47,7 +47,7 @@ test('every API responds to random requests of every version', async (t) => {
   })
   t.after(() => rig.close())
   const client = await rig.connect()
-  const random = seeded(1)
+  const random = mulberry32(1)
   let answers = 0
   for (const api of Object.values(APIS) as readonly AnyApi[]) {
     const first = api === APIS.Produce ? PRODUCE_VERSION_MIN : api.minVersion
@@ -55,7 +55,7 @@ test('every API responds to random requests of every version', async (t) => {
       for (let i = 0; i < REQUESTS_PER_VERSION; i++) {
         if (!rig.controller.image.topics.has('real')) await rig.createTopic('real')
         const { name, id } = rig.controller.image.topics.get('real')!
-        const generated = generate(api.request, version, random, SIZE) as Values
+        const generated = generateRandomMessage(api.request, version, random, SIZE) as Values
         const named = withRealNames(generated, random, { name, id }) as Values
         const correlationId = 1000 + answers
         const header = { correlationId, clientId: 'random' }
@@ -93,14 +93,17 @@ test('a handler failure produces an error response in every version', async (t) 
   })
   t.after(() => rig.close())
   const client = await rig.connect()
-  const random = seeded(2)
+  const random = mulberry32(2)
   const failed = new Set<string>()
   let correlationId = 0
   for (const api of Object.values(APIS) as readonly AnyApi[]) {
     const first = api === APIS.Produce ? PRODUCE_VERSION_MIN : api.minVersion
     for (let version = first; version <= api.maxVersion; version++) {
       for (let i = 0; i < 3; i++) {
-        const request = tamed(api, generate(api.request, version, random, { ...SIZE, arrayMin: 1 }) as Values)
+        const request = tamed(
+          api,
+          generateRandomMessage(api.request, version, random, { ...SIZE, arrayMin: 1 }) as Values,
+        )
         failing = true
         const header = { correlationId: ++correlationId, clientId: 'random' }
         client.write(Buffer.concat(encodeRequest(api, version, header, request)))

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { inRounds } from './group-metadata.ts'
+import { coalesceCalls } from './group-metadata.ts'
 
 test('a result is shared by the callers that arrived before its call began, and by no others', async () => {
   const rounds: ((answer: string) => void)[] = []
-  const ask = inRounds(() => new Promise<string>((resolve) => rounds.push(resolve)))
+  const ask = coalesceCalls(() => new Promise<string>((resolve) => rounds.push(resolve)))
   const first = [ask(), ask()]
   await Promise.resolve()
   const second = [ask(), ask()]

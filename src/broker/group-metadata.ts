@@ -32,7 +32,7 @@ export function groupMetadata(controller: MetadataView, host: Pick<LogHost, 'lea
     },
     topicName: (topicId) => controller.image.topicsById.get(topicId)?.name,
     hasController: () => controller.controllerId !== undefined,
-    caughtUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     topicId: (name) => topic(name)?.id ?? ZERO_UUID,
     topicNames: () => controller.image.topics.keys(),
     topicsVersion: () => {
@@ -50,7 +50,7 @@ export function groupMetadata(controller: MetadataView, host: Pick<LogHost, 'lea
  * Wraps `call` so that only one runs at a time; callers that arrive meanwhile share the next one. Thousands may call at once while
  * there is no controller.
  */
-export function inRounds<T>(call: () => Promise<T>): () => Promise<T> {
+export function coalesceCalls<T>(call: () => Promise<T>): () => Promise<T> {
   let current: Promise<unknown> = Promise.resolve()
   let next: Promise<T> | undefined
   const begin = (): Promise<T> => {

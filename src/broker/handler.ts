@@ -4,17 +4,20 @@
 
 import type { Requester } from '../security/authorizer.ts'
 import type { Login } from './login/login.ts'
-import type { RequestCharge } from './quotas/request-charge.ts'
+import type { RequestQuotaCharge } from './quotas/request-charge.ts'
 
 /** The request gets no response (acks=0). */
 export const NO_REPLY: unique symbol = Symbol('no reply')
 /** Closes the connection instead of responding. This is how an acks=0 producer learns of an error. */
 export const CLOSE_CONNECTION: unique symbol = Symbol('close connection')
 
-export type Outcome<Response> = Response | typeof NO_REPLY | typeof CLOSE_CONNECTION
+export type HandlerOutcome<Response> = Response | typeof NO_REPLY | typeof CLOSE_CONNECTION
 
 /** Calls `complete` or `fail` exactly once, asynchronously, because the call may start the connection's next request. */
-type Completion<Response> = (complete: (outcome: Outcome<Response>) => void, fail: (error: unknown) => void) => void
+type Completion<Response> = (
+  complete: (outcome: HandlerOutcome<Response>) => void,
+  fail: (error: unknown) => void,
+) => void
 
 /** A request that is accepted and will complete later. The connection's next request may start. */
 export class Accepted<Response> {
@@ -28,7 +31,10 @@ export class Accepted<Response> {
  * A handler's result. A promise blocks the connection's next request until it resolves, as in Kafka. It may resolve to `Accepted` if
  * the request has to wait before it can be accepted.
  */
-export type Handled<Response> = Outcome<Response> | Promise<Outcome<Response> | Accepted<Response>> | Accepted<Response>
+export type HandlerReturn<Response> =
+  | HandlerOutcome<Response>
+  | Promise<HandlerOutcome<Response> | Accepted<Response>>
+  | Accepted<Response>
 
 /** The client, connection and API version of a request. */
 export interface RequestContext extends Requester {
@@ -40,7 +46,7 @@ export interface RequestContext extends Requester {
   /** The SASL state. Undefined if the connection needs no authentication or re-authentication. */
   readonly login: Login | undefined
   /** Tracks the request's quota usage. Undefined if no quotas apply. */
-  readonly charge: RequestCharge | undefined
+  readonly charge: RequestQuotaCharge | undefined
   /** When the connection was accepted, by the monotonic clock. */
   readonly connectedAtMs: number
   /** True if the client has ignored redirects to another node for seconds. */

@@ -17,7 +17,7 @@ function rig() {
       done.push(`retention ${name}`)
       return false
     },
-    makeRoom: () => Promise.resolve(void done.push(`room ${name}`)),
+    freeDiskSpace: () => Promise.resolve(void done.push(`room ${name}`)),
     isCompacted: name !== 'kept whole',
     compact: (pause: () => Promise<void>) => {
       done.push(`compact ${name}`)
@@ -165,7 +165,7 @@ test('slow or failing retention on one partition does not block the others', asy
       done.push(name)
       return applied()
     },
-    makeRoom: () => Promise.resolve(),
+    freeDiskSpace: () => Promise.resolve(),
     isCompacted: false,
     compact: () => Promise.resolve(undefined),
     producers: { expire() {} },
@@ -202,7 +202,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
   let looked = 0
   const partition = {
     applyRetention: () => Promise.resolve(++looked < 0),
-    makeRoom: () => Promise.resolve(),
+    freeDiskSpace: () => Promise.resolve(),
     isCompacted: false,
     compact: () => Promise.resolve(undefined),
     producers: { expire: () => {} },

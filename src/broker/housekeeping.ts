@@ -11,7 +11,7 @@ import type { LogHost } from '../replicated-log/replicated-log.ts'
 const PRODUCER_CHECK_MS = 600_000
 const SNAPSHOT_CHECK_MS = 30_000
 /** Short because clients wait while the disk is full, but long enough for the previous attempt to take effect. */
-const ROOM_CHECK_MS = 10_000
+const DISK_FULL_CHECK_MS = 10_000
 /** The lower bound for `log.cleaner.backoff.ms`. */
 const COMPACTION_CHECK_MS_MIN = 10
 /** Compaction pauses after each chunk that it reads, because it shares the event loop with requests and heartbeats. */
@@ -22,9 +22,10 @@ const DONE_WAIT_MS_MAX = 1_000
 const PARTITIONS_PER_TURN = 200
 
 /** The parts of a partition that housekeeping uses. */
-type Kept = Pick<Partition, 'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'makeRoom'> & {
-  readonly producers: Pick<Partition['producers'], 'expire'>
-}
+type MaintainedPartition = Pick<
+  Partition,
+  'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'freeDiskSpace'
+> & { readonly producers: Pick<Partition['producers'], 'expire'> }
 
 interface HousekeepingServices {
   readonly env: Pick<Env, 'timers' | 'log'>
@@ -33,12 +34,12 @@ interface HousekeepingServices {
     BrokerConfigs,
     'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms'
   >
-  readonly partitions: { all(): Iterable<Kept> }
+  readonly partitions: { all(): Iterable<MaintainedPartition> }
   readonly host: Pick<LogHost, 'storageFull' | 'peerStorageFull'>
 }
 
 /** A periodic task. */
-interface Chore {
+interface PeriodicTask {
   readonly intervalMs: () => number
   readonly run: () => Promise<void>
   /** Undefined while it runs. */
@@ -47,24 +48,28 @@ interface Chore {
 
 export class Housekeeping {
   readonly #services: HousekeepingServices
-  readonly #chores: readonly Chore[]
+  readonly #chores: readonly PeriodicTask[]
   readonly #timers = new Set<Timer>()
   /** Partitions whose retention is in progress. */
-  readonly #retaining = new Set<Kept>()
-  readonly #makingRoom = new Set<Kept>()
+  readonly #retaining = new Set<MaintainedPartition>()
+  readonly #freeingSpace = new Set<MaintainedPartition>()
   #closed = false
 
   constructor(services: HousekeepingServices) {
     this.#services = services
-    const chore = (intervalMs: () => number, run: () => Promise<void>): Chore => ({ intervalMs, run, next: undefined })
+    const chore = (intervalMs: () => number, run: () => Promise<void>): PeriodicTask => ({
+      intervalMs,
+      run,
+      next: undefined,
+    })
     this.#chores = [
       chore(
         () => services.config['log.retention.check.interval.ms'],
         () => this.#applyRetention(),
       ),
       chore(
-        () => ROOM_CHECK_MS,
-        () => this.#makeRoom(),
+        () => DISK_FULL_CHECK_MS,
+        () => this.#freeDiskSpace(),
       ),
       chore(
         () => PRODUCER_CHECK_MS,
@@ -103,7 +108,7 @@ export class Housekeeping {
   }
 
   /** The next run is scheduled when the last has ended. */
-  #schedule(chore: Chore): void {
+  #schedule(chore: PeriodicTask): void {
     const intervalMs = chore.intervalMs()
     const timer = this.#services.env.timers.after(Math.min(intervalMs, TIMER_MS_MAX), () => {
       chore.next = undefined
@@ -121,32 +126,35 @@ export class Housekeeping {
   }
 
   #applyRetention(): Promise<void> {
-    return this.#toEach(this.#retaining, (partition) => partition.applyRetention())
+    return this.#forEachPartition(this.#retaining, (partition) => partition.applyRetention())
   }
 
-  async #makeRoom(): Promise<void> {
+  async #freeDiskSpace(): Promise<void> {
     const { storageFull, peerStorageFull } = this.#services.host
-    if (storageFull) await this.#toEach(this.#makingRoom, (partition) => partition.makeRoom())
+    if (storageFull) await this.#forEachPartition(this.#freeingSpace, (partition) => partition.freeDiskSpace())
     // Only a partition's leader applies retention, and the full disk may be a follower's.
     if (storageFull || peerStorageFull) await this.#applyRetention()
   }
 
   /** Runs `act` on each partition in sequence. A slow partition delays the next only briefly, and a failure does not stop the rest. */
-  async #toEach(underWay: Set<Kept>, act: (partition: Kept) => Promise<unknown>): Promise<void> {
+  async #forEachPartition(
+    underWay: Set<MaintainedPartition>,
+    act: (partition: MaintainedPartition) => Promise<unknown>,
+  ): Promise<void> {
     const failures: unknown[] = []
-    for await (const partition of this.#inTurns()) {
+    for await (const partition of this.#iteratePartitions()) {
       if (underWay.has(partition)) continue
       const done = act(partition)
         .catch((error: unknown) => void failures.push(error))
         .finally(() => underWay.delete(partition))
       underWay.add(partition)
-      await this.#within(done, DONE_WAIT_MS_MAX)
+      await this.#waitAtMost(done, DONE_WAIT_MS_MAX)
     }
     if (failures.length > 0) throw failures[0]
   }
 
   /** Iterates over the partitions, yielding to the event loop regularly. Stops on close. */
-  async *#inTurns(): AsyncIterable<Kept> {
+  async *#iteratePartitions(): AsyncIterable<MaintainedPartition> {
     let seen = 0
     for (const partition of [...this.#services.partitions.all()]) {
       if (seen++ % PARTITIONS_PER_TURN === PARTITIONS_PER_TURN - 1) {
@@ -157,7 +165,7 @@ export class Housekeeping {
     }
   }
 
-  async #within(done: Promise<unknown>, ms: number): Promise<void> {
+  async #waitAtMost(done: Promise<unknown>, ms: number): Promise<void> {
     const { promise: late, resolve } = Promise.withResolvers<void>()
     const timer = this.#services.env.timers.after(ms, resolve)
     this.#timers.add(timer)
@@ -169,7 +177,7 @@ export class Housekeeping {
   /** Compacts one log at a time. A failure does not stop the others. */
   async #compact(): Promise<void> {
     const failures: unknown[] = []
-    for await (const partition of this.#inTurns()) {
+    for await (const partition of this.#iteratePartitions()) {
       if (!partition.isCompacted) continue
       try {
         await partition.compact(() => this.#pause(COMPACTION_PAUSE_MS))
@@ -187,10 +195,10 @@ export class Housekeeping {
 
   async #expireProducers(): Promise<void> {
     const expirationMs = this.#services.config['producer.id.expiration.ms']
-    for await (const partition of this.#inTurns()) partition.producers.expire(expirationMs)
+    for await (const partition of this.#iteratePartitions()) partition.producers.expire(expirationMs)
   }
 
   async #saveSnapshots(): Promise<void> {
-    for await (const partition of this.#inTurns()) partition.checkpoint()
+    for await (const partition of this.#iteratePartitions()) partition.checkpoint()
   }
 }

@@ -10,7 +10,7 @@ import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts
 
 /** The check interval while this node is being drained. */
 const DRAIN_CHECK_MS = 1_000
-const AT_ONCE_MAX = 4
+const CONCURRENT_TRANSFERS_MAX = 4
 /** Most logs need no transfer and finish at once, so yield to the event loop after this many. */
 const LOGS_PER_TURN = 200
 
@@ -75,7 +75,7 @@ export class LeaderBalance {
         await new Promise<void>((resolve) => void env.timers.soon(resolve))
       }
     }
-    await Promise.all(Array.from({ length: AT_ONCE_MAX }, moveEach))
+    await Promise.all(Array.from({ length: CONCURRENT_TRANSFERS_MAX }, moveEach))
     if (moved > 0) env.log.info('partition leaders were rebalanced', { event: 'leader-change', count: moved })
   }
 

@@ -8,7 +8,7 @@ import { levelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
 import type { RegistryCluster } from '../schema-registry/cluster.ts'
 import { RegistryService } from '../schema-registry/registry-service.ts'
-import { inRounds } from './group-metadata.ts'
+import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'authorizer'> & {
@@ -37,7 +37,7 @@ function registryCluster({ host, controller }: Parts): RegistryCluster {
       const isRestoring = controller.topicConfigs(topic)['chronik.restoring']
       return { id: topic.id, isRestoring, leader: host.leaderOf(logIdOf(topic, 0))?.nodeId }
     },
-    caughtUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     createTopic: async () => {
       const { image } = controller
       if (levelOf(image) < Level.SCHEMA_REGISTRY) {

@@ -8,8 +8,8 @@ import { groupPartition } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { SHARE_PAUSE_RPC } from '../share/fetch/pause-calls.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome, type ShareTopic } from '../share/ports.ts'
-import { Share } from '../share/share.ts'
-import { inRounds } from './group-metadata.ts'
+import { ShareManager } from '../share/share.ts'
+import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
 
@@ -20,9 +20,9 @@ export interface OpenShareOptions
 }
 
 /** Call it before the partitions are opened. */
-export function openShare(options: OpenShareOptions): Share {
+export function openShare(options: OpenShareOptions): ShareManager {
   const { env, longPolls, metrics, partitions } = options
-  const share = new Share({
+  const share = new ShareManager({
     env,
     metrics,
     cluster: shareCluster(options),
@@ -35,7 +35,7 @@ export function openShare(options: OpenShareOptions): Share {
   return share
 }
 
-export function tellShareOfChange(share: Share, change: MetadataChange): void {
+export function notifyShareOfMetadataChange(share: ShareManager, change: MetadataChange): void {
   if (change.groupConfigsChanged || change.brokerConfigsChanged) share.onConfigsChanged()
   if (change.topicsDeleted.length > 0) share.coordinator.onTopicsDeleted()
 }
@@ -58,7 +58,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
     nodeId: host.nodeId,
     calls,
     stateTopic,
-    shardOf: groupPartition,
+    statePartitionOf: groupPartition,
     pausablePeers: () => {
       if (levelOf(controller.image) < SHARE_PAUSE_RPC.since) return []
       const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)
@@ -68,7 +68,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
     groupConfigs: (groupId) => controller.groupConfigs(groupId),
     topicById: (topicId) => describe(controller.image.topicsById.get(topicId)),
     topicByName: (name) => describe(controller.image.topics.get(name)),
-    createStateTopic: inRounds(async () => {
+    createStateTopic: coalesceCalls(async () => {
       const [created] = await controller.autoCreateTopics([SHARE_STATE_TOPIC])
       if (stateTopic() !== undefined) return SHARE_SUCCESS
       const isTaken = controller.image.topics.has(SHARE_STATE_TOPIC)
@@ -85,7 +85,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
       const [created] = await controller.createTopics([topic])
       return creationOutcome(created!)
     },
-    catchUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    catchUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     leaderOf: ({ topicId, partition }) => {
       const topic = controller.image.topicsById.get(topicId)
       return topic && host.leaderOf(logIdOf(topic, partition))?.nodeId

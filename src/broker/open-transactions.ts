@@ -17,7 +17,7 @@ import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { LocalParticipant, TransactionCluster } from '../transactions/transaction-cluster.ts'
 import { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
-import { inRounds } from './group-metadata.ts'
+import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
@@ -52,10 +52,10 @@ function transactionCluster(parts: Parts): TransactionCluster {
     offsetsTopic: OFFSETS_TOPIC,
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
     isEnabled: () => levelOf(controller.image) >= Level.TRANSACTIONS,
-    caughtUp: inRounds(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
-    shardCount: () => stateTopic()?.partitions.length,
+    caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
+    statePartitionCount: () => stateTopic()?.partitions.length,
     // Kafka hashes transactional ids as it hashes group ids.
-    shardOf: groupPartition,
+    statePartitionOf: groupPartition,
     coordinatorOf: (shard) => {
       const topic = stateTopic()
       return topic && host.leaderOf(logIdOf(topic, shard))?.nodeId

@@ -8,14 +8,19 @@ import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { AclOperation, AclResource } from '../security/rights.ts'
-import { accessRig, allGroups, Recorder, type Rule } from './testing/access-rig.ts'
+import {
+  accessRig,
+  succeedingGroupCoordinator,
+  RecordingAuthorizer,
+  type AuthorizerRule,
+} from './testing/access-rig.ts'
 import { batchOf, fetchRequest, produce, rigFor } from './testing/requests.ts'
 
 const REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
 /** Allows every operation on resources with this name, and none on the cluster. */
 const only =
-  (...names: readonly string[]): Rule =>
+  (...names: readonly string[]): AuthorizerRule =>
   (_operation, resource, name) =>
     resource !== AclResource.cluster && names.includes(name)
 
@@ -132,17 +137,17 @@ test('a waiting fetch returns no more data once its Read ACL is revoked', async 
 })
 
 test('resources that this node does not know yet need the same ACLs', async (t) => {
-  const authorizer = new Recorder()
+  const authorizer = new RecordingAuthorizer()
   const contexts: GroupRequestContext[] = []
   /** This node's metadata image, which is kept stale. */
   let image: MetadataView['image'] | undefined
   const rig = await rigFor(t, {
     authorizer,
     groups: {
-      ...allGroups,
+      ...succeedingGroupCoordinator,
       offsetCommit: (request, context) => {
         contexts.push(context)
-        return allGroups.offsetCommit(request, context)
+        return succeedingGroupCoordinator.offsetCommit(request, context)
       },
     },
     wrapController: (controller) =>

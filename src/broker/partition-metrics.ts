@@ -1,8 +1,8 @@
 // Metrics for this node's replicas. They keep no state: the values are read from the partitions at scrape time.
 
-import { minInSyncOf } from '../base/config/topic-configs.ts'
-import type { Metrics, Pause, Series } from '../base/metrics/registry.ts'
-import type { Partition, Traffic } from '../partition/partition.ts'
+import { effectiveMinIsr } from '../base/config/topic-configs.ts'
+import type { Metrics, ScrapeYieldPoint, MetricSeries } from '../base/metrics/registry.ts'
+import type { Partition, PartitionTraffic } from '../partition/partition.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { Partitions } from './partitions.ts'
 
@@ -42,7 +42,7 @@ function oldestTransactionSeconds({ isLeader, producers }: Partition): number | 
 }
 
 function declareTraffic(metrics: Metrics, { partitions }: Parts): void {
-  const each = (name: string, help: string, what: keyof Traffic): void =>
+  const each = (name: string, help: string, what: keyof PartitionTraffic): void =>
     metrics.readEach('counter', { name, help, labels: ['topic'] }, function* () {
       for (const { topic, partitions: ofTopic } of partitions.byTopic()) {
         const value = ofTopic.reduce((sum, { traffic }) => sum + traffic[what], 0)
@@ -64,7 +64,7 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
       'gauge',
       { name: `chronik_partition_${name}`, help, labels: ['topic', 'partition'] },
       function* () {
-        for (const partition of inTurns(partitions.all())) {
+        for (const partition of withPauses(partitions.all())) {
           const value = partition && valueOf(partition)
           if (partition === undefined) yield undefined
           else if (value !== undefined) yield { labels: [partition.topic, String(partition.index)], value }
@@ -113,7 +113,8 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
     'chronik_partitions_under_min_isr',
     'Partitions led by this node whose ISR is smaller than min.insync.replicas, so that acks=all is rejected',
     (partition) =>
-      partition.isLeader && cluster.inSyncCount(partition) < minInSyncOf(partition.config, partition.log.voters.length),
+      partition.isLeader &&
+      cluster.inSyncCount(partition) < effectiveMinIsr(partition.config, partition.log.voters.length),
   )
   count(
     'chronik_partitions_offline',
@@ -130,16 +131,16 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
 function* reduced(
   partitions: Iterable<Partition>,
   add: (value: number, partition: Partition) => number,
-): Iterable<(Series & { readonly value: number }) | Pause> {
+): Iterable<(MetricSeries & { readonly value: number }) | ScrapeYieldPoint> {
   let value = 0
-  for (const partition of inTurns(partitions)) {
+  for (const partition of withPauses(partitions)) {
     if (partition === undefined) yield undefined
     else value = add(value, partition)
   }
   yield { labels: [], value }
 }
 
-function* inTurns(partitions: Iterable<Partition>): Iterable<Partition | Pause> {
+function* withPauses(partitions: Iterable<Partition>): Iterable<Partition | ScrapeYieldPoint> {
   let seen = 0
   for (const partition of partitions) {
     yield partition

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { openController, portsOf } from '../controller/testing/controller-double.ts'
+import { openController, fakeEnvOf } from '../controller/testing/controller-double.ts'
 import { logIdOf, OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import type { LogSpec } from '../replicated-log/replicated-log.ts'
@@ -41,7 +41,7 @@ class SlowHost extends LogHostDouble {
 async function setUp(onTurn = (): void => {}) {
   const { controller, time } = await openController()
   const host = new SlowHost()
-  const ports = portsOf(time)
+  const ports = fakeEnvOf(time)
   const soon = (callback: () => void) =>
     time.timers.soon(() => {
       onTurn()

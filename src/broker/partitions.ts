@@ -13,7 +13,7 @@ import {
   type MetadataChange,
   type TopicImage,
 } from '../controller/metadata/metadata-image.ts'
-import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/membership.ts'
+import { hasVoter, replicaHoldersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { TurnQueue } from '../env/turn-queue.ts'
@@ -69,7 +69,7 @@ export class Partitions {
   readonly #host: LogHost
   readonly #metadata: MetadataView
   readonly #groups: PartitionsOptions['groups']
-  readonly #olderRecordsOf: RemoteLogOf | undefined
+  readonly #remoteLogOf: RemoteLogOf | undefined
   readonly #rebuilds = new Limiter(REBUILDS_MAX)
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()
@@ -85,7 +85,7 @@ export class Partitions {
     this.#host = options.host
     this.#metadata = options.metadata
     this.#groups = options.groups
-    this.#olderRecordsOf = options.olderRecordsOf
+    this.#remoteLogOf = options.olderRecordsOf
     this.host(OFFSETS_TOPIC, options.groups)
   }
 
@@ -323,7 +323,7 @@ export class Partitions {
 
   #opened(topic: LocalTopic, index: number, log: ReplicatedLog): void {
     if (this.#closed) return
-    const older = topic.image.isInternal ? undefined : this.#olderRecordsOf?.(log)
+    const older = topic.image.isInternal ? undefined : this.#remoteLogOf?.(log)
     const partition = new Partition({
       topic: topic.image.name,
       topicId: topic.image.id,
@@ -380,7 +380,7 @@ export class Partitions {
   /** A replica of this node id in another directory is not this node's (law R6). */
   #isListed({ partitions }: TopicImage, index: number): boolean {
     const self = { nodeId: this.#nodeId, directoryId: this.#host.directoryId }
-    return hasVoter(holdersOf(membershipOf(partitions[index]!)), self)
+    return hasVoter(replicaHoldersOf(membershipOf(partitions[index]!)), self)
   }
 }
 

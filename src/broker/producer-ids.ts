@@ -3,10 +3,10 @@
 
 import type { ControllerCommands } from '../controller/command-table.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
-import { isBeforeLeap, producerIdFloor, USED_BELOW_MAX } from '../base/producer-id-leap.ts'
+import { isProducerIdBlockStale, producerIdFloor, PRODUCER_ID_SKIP_MAX } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
-export type ProducerIdGiven =
+export type ProducerIdResult =
   | { readonly kind: 'given'; readonly producerId: number }
   | { readonly kind: 'failed'; readonly error: ErrorCode }
 
@@ -24,8 +24,8 @@ export class ProducerIds {
     this.#controller = controller
   }
 
-  async next(): Promise<ProducerIdGiven> {
-    if (isBeforeLeap(this.#end, this.#controller.image.nextProducerId)) this.#next = this.#end
+  async next(): Promise<ProducerIdResult> {
+    if (isProducerIdBlockStale(this.#end, this.#controller.image.nextProducerId)) this.#next = this.#end
     // Other requests may use up a new block before this one resumes.
     while (this.#next === this.#end) {
       this.#allocating ??= this.#allocate()
@@ -36,8 +36,8 @@ export class ProducerIds {
   }
 
   /** Ensures that no id below `usedBelow` is assigned from now on. */
-  async leapOver(usedBelow: number): Promise<ErrorCode> {
-    if (usedBelow > USED_BELOW_MAX) return ErrorCode.INVALID_REQUEST
+  async skipIdsBelow(usedBelow: number): Promise<ErrorCode> {
+    if (usedBelow > PRODUCER_ID_SKIP_MAX) return ErrorCode.INVALID_REQUEST
     const { errorCode } = await this.#controller.allocateProducerIds({ usedBelow })
     return errorCode
   }

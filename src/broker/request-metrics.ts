@@ -2,9 +2,9 @@
 // the arrival of its last byte, so for a fetch it includes the wait for records.
 
 import { assert } from '../base/assert.ts'
-import { SECONDS } from '../base/metrics/buckets.ts'
+import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
-import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import { PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { errorName } from '../protocol/error-codes.ts'
@@ -41,7 +41,7 @@ export class RequestMetrics {
           help: 'Time from the arrival of a request to its response; for a fetch, this includes the wait for records',
           labels,
         },
-        SECONDS,
+        SECONDS_BUCKETS,
       ),
       errors: metrics.counters({
         name: 'chronik_request_errors_total',
@@ -55,7 +55,7 @@ export class RequestMetrics {
         help: 'Time that produce requests spend in each stage (queue, append, commit, respond), sampled at most once per millisecond',
         labels: ['stage'],
       },
-      SECONDS,
+      SECONDS_BUCKETS,
     )
     const ofProduce: Stages = {
       queue: stages.of('queue'),
@@ -88,11 +88,11 @@ export class RequestMetrics {
 }
 
 interface Families {
-  readonly requests: Labelled<Counter>
-  readonly requestBytes: Labelled<Counter>
-  readonly responseBytes: Labelled<Counter>
-  readonly durations: Labelled<Histogram>
-  readonly errors: Labelled<Counter>
+  readonly requests: LabelledInstruments<Counter>
+  readonly requestBytes: LabelledInstruments<Counter>
+  readonly responseBytes: LabelledInstruments<Counter>
+  readonly durations: LabelledInstruments<Histogram>
+  readonly errors: LabelledInstruments<Counter>
 }
 
 /** The instruments of one API. */
@@ -102,7 +102,7 @@ export class ApiMetrics {
   readonly responseBytes: Counter
   readonly duration: Histogram
   readonly stages: Stages | undefined
-  /** Counts an error code. Passed to an `ErrorFinder`. */
+  /** Counts an error code. Passed to an `ErrorCodeFinder`. */
   readonly error: (code: number) => void
 
   constructor(api: string, families: Families, stages: Stages | undefined) {

@@ -9,7 +9,7 @@ import type { LogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'
-import type { Share } from '../share/share.ts'
+import type { ShareManager } from '../share/share.ts'
 import type { Deadlines } from './deadlines.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
@@ -32,7 +32,7 @@ export interface Services {
   readonly deadlines: Deadlines
   /** The timeouts of fetches that wait for data, after which they return what they have. */
   readonly longPolls: Deadlines
-  readonly share: Share
+  readonly share: ShareManager
   readonly registry: RegistryService
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds

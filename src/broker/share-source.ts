@@ -1,11 +1,11 @@
 // A partition of this node as share groups use it (`src/share/ports.ts`).
 
 import { asOffset } from '../base/brand.ts'
-import { eraOf } from '../base/era.ts'
+import { epochEraOf } from '../base/era.ts'
 import { commitErrorCode } from '../partition/errors.ts'
-import type { FetchAnswer, FetchBounds } from '../partition/fetch.ts'
+import type { PartitionFetchResult, FetchBounds } from '../partition/fetch.ts'
 import type { Partition } from '../partition/partition.ts'
-import { onceSafe } from '../partition/produce.ts'
+import { onceAcknowledgeable } from '../partition/produce.ts'
 import { countSkipped } from '../partition/transactions/skipped.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
@@ -43,7 +43,7 @@ export class PartitionShareSource implements ShareSource {
   get eraStarts(): ShareSource['eraStarts'] {
     const { epochs, role, logEnd } = this.#partition.log
     const entries = [...epochs.entries, { epoch: role.epoch, start: logEnd.offset }]
-    const eras = Map.groupBy(entries, ({ epoch }) => eraOf(epoch))
+    const eras = Map.groupBy(entries, ({ epoch }) => epochEraOf(epoch))
     return Array.from(eras, ([era, [first]]) => ({ era, startOffset: first!.start }))
   }
 
@@ -100,14 +100,14 @@ export class PartitionShareSource implements ShareSource {
     const inSyncReplicas = cluster.inSyncCount(partition)
     const result = partition.produce({ records, acks: -1, inSyncReplicas, zstdAllowed: true })
     if (result.kind === 'refused') return { errorCode: result.error, errorMessage: result.message }
-    const committed = new Promise<CommitOutcome>((resolve) => onceSafe(partition.log, result, resolve))
+    const committed = new Promise<CommitOutcome>((resolve) => onceAcknowledgeable(partition.log, result, resolve))
     const late = (): ErrorCode => ErrorCode.REQUEST_TIMED_OUT
     const errorCode = await withTimeout(deadlines, APPEND_TIMEOUT_MS, committed.then(commitErrorCode), late)
     return { errorCode, errorMessage: null }
   }
 }
 
-function sourceReadOf(answer: FetchAnswer, bounds: FetchBounds): SourceRead {
+function sourceReadOf(answer: PartitionFetchResult, bounds: FetchBounds): SourceRead {
   const { error: errorCode, records, readRemote } = answer
   const read = { errorCode, records, aborted: answer.aborted ?? [] }
   if (readRemote === undefined) return read

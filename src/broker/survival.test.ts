@@ -35,7 +35,7 @@ const TOPIC = 'survivors'
 async function startNode(env: Env): Promise<void> {
   const nodeId = asNodeId(1)
   const store = await openStore(env, { directory: '/data', journalFirstFileBytes: 1 << 20 })
-  const node = MultiRaft.alone({ env, nodeId, store, timing: DEFAULT_TIMING })
+  const node = MultiRaft.standalone({ env, nodeId, store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: env.host })
   const log = await host.open({
     id: METADATA_LOG_ID,
@@ -106,7 +106,7 @@ class SteadyProducer {
     const values: string[] = []
     for (;;) {
       const request = fetchRequest(TOPIC, values.length, { maxBytes: 10_000_000 })
-      const { responses } = await this.#patient(client.send(APIS.Fetch, 11, request))
+      const { responses } = await this.#withTimeout(client.send(APIS.Fetch, 11, request))
       const [answer] = responses[0]?.partitions ?? []
       assert.equal(answer?.errorCode, ErrorCode.NONE)
       const more = valuesIn(answer?.records ?? null)
@@ -126,10 +126,10 @@ class SteadyProducer {
 
   async #connectedRun(client: RawClient): Promise<void> {
     const named = { topics: [{ topicId: ZERO_UUID, name: TOPIC }], includeTopicAuthorizedOperations: false }
-    const metadata = await this.#patient(client.send(APIS.Metadata, 9, named))
+    const metadata = await this.#withTimeout(client.send(APIS.Metadata, 9, named))
     if (metadata.topics[0]?.partitions[0]?.leaderId !== 1) throw new RetryLater('no leader yet')
     if (this.#producerId < 0) {
-      const given = await this.#patient(
+      const given = await this.#withTimeout(
         client.send(APIS.InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
       )
       if (given.errorCode !== ErrorCode.NONE) throw new RetryLater('no producer id yet')
@@ -147,7 +147,7 @@ class SteadyProducer {
       // Some batches are large enough to go to the segment directly.
       const value = record % 10 === 3 ? `${record} ${'x'.repeat(70_000)}` : String(record)
       const request = produceRequest(TOPIC, batchOf([value], { producer }))
-      const answer = await this.#patient(client.send(APIS.Produce, 9, request))
+      const answer = await this.#withTimeout(client.send(APIS.Produce, 9, request))
       const { errorCode, baseOffset } = answer.responses[0]!.partitionResponses[0]!
       if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) throw new RetryLater('no leader')
       assert.equal(errorCode, ErrorCode.NONE)
@@ -158,7 +158,7 @@ class SteadyProducer {
   }
 
   /** Adds a timeout, because a power cut sends no TCP reset. */
-  #patient<T>(promise: Promise<T>): Promise<T> {
+  #withTimeout<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.#env.timers.after(PATIENCE_MS, () => reject(new RetryLater('no answer')))
       promise.then(resolve, reject).finally(() => timer.cancel())

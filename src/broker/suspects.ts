@@ -5,22 +5,22 @@ import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import { groupOf } from '../controller/reassignment/groups.ts'
-import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/membership.ts'
+import { hasVoter, replicaHoldersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../env/env.ts'
-import { LostGroups } from '../replication/loss/lost-groups.ts'
+import { LostGroupDetector } from '../replication/loss/lost-groups.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import { isOfFew, suspectsIn } from '../replication/loss/suspect-replicas.ts'
+import { hasTooFewVotersToRecover, suspectsIn } from '../replication/loss/suspect-replicas.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { Store, StoredLog } from '../storage/store.ts'
 import type { Broker } from './broker.ts'
 
 const CHECK_MS = 1_000
-const SAY_MS = 30_000
+const LOG_INTERVAL_MS = 30_000
 /** Other nodes are queried only once per this many checks. */
-const CHECKS_PER_QUESTION = 5
+const CHECKS_PER_PEER_QUERY = 5
 const NAMED_MAX = 20
 
-export interface SuspectsOptions {
+export interface SuspectReplicaMonitorOptions {
   readonly env: Pick<Env, 'timers' | 'log' | 'host'>
   readonly store: Store
   readonly controller: Pick<MetadataView, 'image'>
@@ -31,28 +31,28 @@ export interface SuspectsOptions {
   readonly nodeId: NodeId
 }
 
-export class Suspects {
-  readonly #options: SuspectsOptions
-  readonly #groups: LostGroups
+export class SuspectReplicaMonitor {
+  readonly #options: SuspectReplicaMonitorOptions
+  readonly #groups: LostGroupDetector
   #lost: ReadonlySet<LogId> = new Set()
   #checks = 0
   #timer: Timer | undefined
   /** The count that was last logged. Storage itself logs at startup that all replicas are suspect. */
-  #said: number
-  #sinceSaidMs = 0
+  #loggedCount: number
+  #sinceLoggedMs = 0
   /** The end offset of the metadata log when it was first seen to have recovered. */
   #healedTo = Infinity
   #closed = false
 
-  private constructor(options: SuspectsOptions) {
+  private constructor(options: SuspectReplicaMonitorOptions) {
     this.#options = options
-    this.#said = options.store.suspect ? Infinity : -1
-    this.#groups = new LostGroups({ ...options, calls: options.node.cluster.calls })
+    this.#loggedCount = options.store.suspect ? Infinity : -1
+    this.#groups = new LostGroupDetector({ ...options, calls: options.node.cluster.calls })
   }
 
   /** Starts monitoring, which ends once all replicas have recovered. */
-  static watch(options: SuspectsOptions): Suspects {
-    const suspects = new Suspects(options)
+  static watch(options: SuspectReplicaMonitorOptions): SuspectReplicaMonitor {
+    const suspects = new SuspectReplicaMonitor(options)
     suspects.#checkNow()
     return suspects
   }
@@ -69,7 +69,7 @@ export class Suspects {
     return { replicas: suspects.length, stuck: suspects.filter(this.#isStuck).length }
   }
 
-  readonly #isStuck = (log: StoredLog): boolean => isOfFew(log) || this.#lost.has(log.id)
+  readonly #isStuck = (log: StoredLog): boolean => hasTooFewVotersToRecover(log) || this.#lost.has(log.id)
 
   #checkNow(): void {
     const { host } = this.#options.env
@@ -78,18 +78,20 @@ export class Suspects {
 
   async #check(): Promise<void> {
     const { env, store } = this.#options
-    if (store.suspect && this.#allThere()) await store.trust()
-    if (++this.#checks % CHECKS_PER_QUESTION === 0) await this.#lookForLost()
+    if (store.suspect && this.#allReplicasExist()) await store.trust()
+    if (++this.#checks % CHECKS_PER_PEER_QUERY === 0) await this.#findLostGroups()
     if (this.#closed) return
     const suspects = suspectsIn(store)
-    this.#say(suspects.length, suspects.filter(isOfFew))
+    this.#logStatus(suspects.length, suspects.filter(hasTooFewVotersToRecover))
     if (suspects.length === 0 && !store.suspect) return
     this.#timer = env.timers.after(CHECK_MS, () => this.#checkNow())
   }
 
-  async #lookForLost(): Promise<void> {
+  async #findLostGroups(): Promise<void> {
     const { env, store, node } = this.#options
-    const leaderless = suspectsIn(store).filter((log) => !isOfFew(log) && node.leaderOf(log.id) === undefined)
+    const leaderless = suspectsIn(store).filter(
+      (log) => !hasTooFewVotersToRecover(log) && node.leaderOf(log.id) === undefined,
+    )
     const before = this.#lost.size
     const recorded = (id: LogId) => groupOf(this.#options.controller.image, id)?.voters
     this.#lost = await this.#groups.among(leaderless, recorded)
@@ -105,7 +107,7 @@ export class Suspects {
    * True once every replica that this node may have had exists again. All of them were created by committed metadata records, which a
    * recovered replica of the metadata log contains.
    */
-  #allThere(): boolean {
+  #allReplicasExist(): boolean {
     const { store, controller, log, broker, nodeId } = this.#options
     const stored = store.get(METADATA_LOG_ID)
     if (stored === undefined || stored.durableHardState.term === 0) return false
@@ -119,7 +121,7 @@ export class Suspects {
       for (const partition of topic.partitions) {
         const { index } = partition
         // Any published reassignment step, even a withdrawn one, may have made this node a voter.
-        const here = hasVoter(holdersOf(membershipOf(partition)), self)
+        const here = hasVoter(replicaHoldersOf(membershipOf(partition)), self)
         if (
           here &&
           (broker.partitions.get(topic.name, index) === undefined || store.get(logIdOf(topic, index)) === undefined)
@@ -139,13 +141,13 @@ export class Suspects {
     return { count: logs.length, partitions: names.slice(0, NAMED_MAX).join(', ') }
   }
 
-  #say(count: number, stuck: readonly StoredLog[]): void {
+  #logStatus(count: number, stuck: readonly StoredLog[]): void {
     const { env } = this.#options
-    this.#sinceSaidMs += CHECK_MS
-    if (count === this.#said && (count === 0 || this.#sinceSaidMs < SAY_MS)) return
-    const before = this.#said
-    this.#said = count
-    this.#sinceSaidMs = 0
+    this.#sinceLoggedMs += CHECK_MS
+    if (count === this.#loggedCount && (count === 0 || this.#sinceLoggedMs < LOG_INTERVAL_MS)) return
+    const before = this.#loggedCount
+    this.#loggedCount = count
+    this.#sinceLoggedMs = 0
     if (count === 0) {
       if (before > 0) env.log.info('all replicas on this node have recovered', { event: 'damage' })
       return

@@ -12,14 +12,14 @@ import { Prng } from '../env/sim/prng.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
-import { OldSegments } from '../partition/retention/old-segments.ts'
+import { SegmentRetention } from '../partition/retention/old-segments.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { SegmentInfo } from '../storage/store.ts'
 import { TierCleaner, type TieredReplica as CleanedReplica } from '../tiering/clean/clean.ts'
 import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
 import type { TierLimits } from '../tiering/tier-limits.ts'
-import { Copying } from '../tiering/copy/copying.ts'
-import { MemoryObjects, type Planned } from '../tiering/testing/memory-objects.ts'
+import { TierUploader } from '../tiering/copy/copying.ts'
+import { MemoryObjects, type InjectedStoreFailure } from '../tiering/testing/memory-objects.ts'
 import { type ChangeFate, TierRegisterDouble } from '../tiering/testing/tier-register-double.ts'
 import { type TieredReplica, TieredReplicas } from '../tiering/testing/tiered-replicas.ts'
 import { decodeManifest, decodePage } from '../tiering/manifest-codec.ts'
@@ -39,8 +39,8 @@ const CONFIG = {
 
 interface Node {
   readonly replica: TieredReplica
-  readonly old: OldSegments
-  readonly copying: Copying
+  readonly old: SegmentRetention
+  readonly copying: TierUploader
   readonly cleaner: TierCleaner
   readonly hear: () => void
 }
@@ -120,7 +120,7 @@ class World {
       deleteRecords: (offset) => this.#deleteRecords(replica, asOffset(offset)),
     }
     const here = <T>(one: T): readonly T[] => (this.#isDeleted ? [] : [one])
-    const copying = new Copying({
+    const copying = new TierUploader({
       env,
       clusterId: 'cluster',
       store,
@@ -142,7 +142,7 @@ class World {
     })
     copying.start()
     cleaner.start()
-    const old = new OldSegments(replica, clock, older as RemoteLog)
+    const old = new SegmentRetention(replica, clock, older as RemoteLog)
     return { replica, old, copying, cleaner, hear }
   }
 
@@ -186,7 +186,7 @@ class World {
     await sleepFor(this.#time.timers, ms)
   }
 
-  async #planned(): Promise<Planned | undefined> {
+  async #planned(): Promise<InjectedStoreFailure | undefined> {
     await this.#step()
     if (this.#isCalm || this.#random.chance(0.85)) return undefined
     return { when: this.#random.pick(['before', 'after']), code: 'unavailable' }
@@ -245,7 +245,7 @@ class World {
 
   #release({ replica, old }: Node): void {
     const bytes = this.#random.below(1000)
-    const to = old.toRelease({ ...CONFIG, 'local.retention.bytes': bytes })
+    const to = old.localRetentionEnd({ ...CONFIG, 'local.retention.bytes': bytes })
     const state = this.#register.inForce(LOG)
     if (to === undefined || state === undefined) return
     replica.releaseBelow({ ...state, end: positionAt(replica.epochs, to) })

@@ -39,7 +39,7 @@ export class TokenSecrets {
   idOf(secret: Uint8Array): string | undefined {
     const { delegationTokens: tokens } = this.#metadata.image
     if (this.#ids?.of !== tokens) {
-      this.#forget(tokens)
+      this.#evictDeleted(tokens)
       const bySecret = new Map(Array.from(tokens.keys(), (id) => [inBase64(this.secretOf(id)), id] as const))
       this.#ids = { of: tokens, bySecret }
     }
@@ -50,7 +50,7 @@ export class TokenSecrets {
   credentialOf(mechanism: ScramMechanism, id: string): ScramCredential | undefined {
     const { delegationTokens: tokens } = this.#metadata.image
     if (!this.areEnabled || !tokens.has(id)) return undefined
-    if (this.#computed.size > 2 * tokens.size) this.#forget(tokens)
+    if (this.#computed.size > 2 * tokens.size) this.#evictDeleted(tokens)
     const { secret, credentials } = this.#of(id)
     return getOrInsert(credentials, mechanism, () => tokenCredential(mechanism, secret))
   }
@@ -67,7 +67,7 @@ export class TokenSecrets {
     return computed
   }
 
-  #forget(tokens: Tokens): void {
+  #evictDeleted(tokens: Tokens): void {
     for (const id of this.#computed.keys()) if (!tokens.has(id)) this.#computed.delete(id)
   }
 }

@@ -21,14 +21,14 @@ import { throttleConfigOf } from './replication-throttles.ts'
 const TICK_MS = 100
 const BATCH_MAX = 500
 
-export interface VoterStepsOptions {
+export interface VoterChangeDriverOptions {
   readonly env: Pick<Env, 'timers' | 'host'>
   readonly node: MultiRaft
   readonly controller: MetadataView
 }
 
-export class VoterSteps {
-  readonly #options: VoterStepsOptions
+export class VoterChangeDriver {
+  readonly #options: VoterChangeDriverOptions
   readonly #stopListening: () => void
   /** Groups that must be reconciled with the metadata. */
   readonly #due = new Set<LogId>()
@@ -44,7 +44,7 @@ export class VoterSteps {
   #closed = false
 
   /** Runs until `close`. */
-  constructor(options: VoterStepsOptions) {
+  constructor(options: VoterChangeDriverOptions) {
     const { node, controller } = options
     this.#options = options
     node.services.throttle.config = throttleConfigOf(controller, node.nodeId)

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:net'
 import { test } from 'node:test'
 import { Failure } from '../base/failure.ts'
-import { optionsOf, type ChaosArguments } from './asked.ts'
+import { parseChaosOptions, type ChaosArguments } from './asked.ts'
 
 const usual: ChaosArguments = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1' }
 
 test('the reproduction command includes the seed and all non-default options', async () => {
-  const { command, seed, replicas } = await optionsOf('cascade', { ...usual, nodes: '5' })
+  const { command, seed, replicas } = await parseChaosOptions('cascade', { ...usual, nodes: '5' })
   assert.match(command, new RegExp(`chaos cascade --nodes 5 --seed ${seed}$`))
   assert.equal(replicas, 5)
 })
 
 test('--minutes sets the duration of a round of the mixed scenario', async () => {
-  const { scenario } = await optionsOf('mixed', { ...usual, minutes: '0.5' })
+  const { scenario } = await parseChaosOptions('mixed', { ...usual, minutes: '0.5' })
   assert.equal(scenario.roundMs, 30_000)
 })
 
@@ -42,7 +42,7 @@ const refused: readonly (readonly [string | undefined, Partial<ChaosArguments>, 
 for (const [name, given, message] of refused) {
   test(`refused: ${name ?? 'no scenario'} ${JSON.stringify(given)}`, async () => {
     const isUsage = (error: unknown) => error instanceof Failure && error.exitCode === 2 && message.test(error.message)
-    await assert.rejects(optionsOf(name, { ...usual, ...given }), isUsage)
+    await assert.rejects(parseChaosOptions(name, { ...usual, ...given }), isUsage)
   })
 }
 
@@ -55,7 +55,7 @@ test('the error names the port that is in use', async () => {
     })
   })
   try {
-    const asked = optionsOf('cascade', { ...usual, port: String(port) })
+    const asked = parseChaosOptions('cascade', { ...usual, port: String(port) })
     await assert.rejects(asked, new RegExp(`port ${port} is in use`))
   } finally {
     server.close()

@@ -1,12 +1,12 @@
 // Turns command-line arguments into the options of a chaos run. Invalid combinations are rejected before anything starts.
 
 import { isFree } from '../env/node/free-port.ts'
-import { Failure, usage } from '../base/failure.ts'
-import { wholeNumber, parseAddresses } from '../base/given-values.ts'
-import { nearest } from '../base/nearest.ts'
+import { Failure, usageError } from '../base/failure.ts'
+import { parseWholeNumber, parseAddresses } from '../base/given-values.ts'
+import { nearestName } from '../base/nearest.ts'
 import { thisProgram } from '../env/node/this-program.ts'
 import { loadClientNames, loadClients, type LoadClientName } from './clients/load-clients.ts'
-import { NODES_MAX, PORTS } from './processes/nodes.ts'
+import { NODES_MAX, PORTS_PER_CLUSTER } from './processes/nodes.ts'
 import type { ChaosOptions } from './options.ts'
 import { EXTRA_NODES, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
@@ -34,23 +34,23 @@ const NODES = [3, 5, 7]
 const PORT_FIRST = 19_000
 const PORT_LAST = 29_000
 /** The highest base port whose range still ends at or below 65535. */
-const PORT_HIGHEST = 65_536 - PORTS
+const PORT_HIGHEST = 65_536 - PORTS_PER_CLUSTER
 
 /** The options of a run, except its directory, which is created last. */
-export type Asked = Omit<ChaosOptions, 'directory'>
+export type ParsedChaosOptions = Omit<ChaosOptions, 'directory'>
 
-export async function optionsOf(name: string | undefined, given: ChaosArguments): Promise<Asked> {
+export async function parseChaosOptions(name: string | undefined, given: ChaosArguments): Promise<ParsedChaosOptions> {
   const scenario = timed(scenarioOf(name, given), given)
-  const nodes = wholeNumber(given.nodes, '--nodes')
-  if (!NODES.includes(nodes)) throw usage(`--nodes: ${nodes} is not 3, 5 or 7`)
-  const replicas = given.replicas === undefined ? nodes : wholeNumber(given.replicas, '--replicas', 1)
+  const nodes = parseWholeNumber(given.nodes, '--nodes')
+  if (!NODES.includes(nodes)) throw usageError(`--nodes: ${nodes} is not 3, 5 or 7`)
+  const replicas = given.replicas === undefined ? nodes : parseWholeNumber(given.replicas, '--replicas', 1)
   if (replicas > nodes && given.bootstrap === undefined) {
-    throw usage(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
+    throw usageError(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
   }
   if (scenario.founders !== undefined) checkScalable(scenario, { nodes, replicas })
-  if (given.acks !== 'all' && given.acks !== '1') throw usage(`--acks: ${given.acks} is not all or 1`)
+  if (given.acks !== 'all' && given.acks !== '1') throw usageError(`--acks: ${given.acks} is not all or 1`)
   const client = await clientOf(given.client)
-  const seed = given.seed === undefined ? Math.floor(Math.random() * 1e6) : wholeNumber(given.seed, '--seed')
+  const seed = given.seed === undefined ? Math.floor(Math.random() * 1e6) : parseWholeNumber(given.seed, '--seed')
   const { program, args, text } = thisProgram()
   const { bootstrap, faultCommand } = given
   if (bootstrap !== undefined) parseAddresses(bootstrap, '--bootstrap')
@@ -58,11 +58,11 @@ export async function optionsOf(name: string | undefined, given: ChaosArguments)
     scenario,
     nodes,
     topic: bootstrap === undefined ? 'chaos' : `chaos-${Date.now().toString(36)}`,
-    partitions: wholeNumber(given.partitions, '--partitions', 1),
+    partitions: parseWholeNumber(given.partitions, '--partitions', 1),
     replicas,
     acks: given.acks === '1' ? 1 : 'all',
     client,
-    repeat: wholeNumber(given.repeat, '--repeat', 1),
+    repeat: parseWholeNumber(given.repeat, '--repeat', 1),
     seed,
     command: commandLine(text, name, { ...given, seed: String(seed) }),
     given: bootstrap === undefined ? undefined : { bootstrap, faultCommand },
@@ -73,50 +73,50 @@ export async function optionsOf(name: string | undefined, given: ChaosArguments)
 
 function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
   if (given.faultCommand !== undefined && given.bootstrap === undefined) {
-    throw usage('--fault-command requires --bootstrap')
+    throw usageError('--fault-command requires --bootstrap')
   }
   if (given.bootstrap !== undefined && given.faultCommand === undefined) {
     if (name === undefined) return load
-    throw usage(
+    throw usageError(
       `${name} needs --fault-command to inject faults into an existing cluster; or omit ${name} to run the load without faults`,
     )
   }
   const scenario = scenarios.find((known) => known.name === name)
   if (scenario?.backedUp === true && given.bootstrap !== undefined) {
-    throw usage(`${scenario.name} permanently destroys a cluster, so it starts its own: omit --bootstrap`)
+    throw usageError(`${scenario.name} permanently destroys a cluster, so it starts its own: omit --bootstrap`)
   }
   if (scenario?.founders !== undefined && given.bootstrap !== undefined) {
-    throw usage(`${scenario.name} needs a cluster whose size it controls, so it starts its own: omit --bootstrap`)
+    throw usageError(`${scenario.name} needs a cluster whose size it controls, so it starts its own: omit --bootstrap`)
   }
   if (scenario !== undefined) return scenario
   const names = scenarios.map((known) => known.name)
-  if (name === undefined) throw usage(`which scenario? Choose one of ${names.join(', ')}`)
-  const near = nearest(name, names)
+  if (name === undefined) throw usageError(`which scenario? Choose one of ${names.join(', ')}`)
+  const near = nearestName(name, names)
   const hint = near === undefined ? `choose one of ${names.join(', ')}` : `did you mean ${near}?`
-  throw usage(`there is no scenario "${name}"; ${hint}`)
+  throw usageError(`there is no scenario "${name}"; ${hint}`)
 }
 
-function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<Asked, 'nodes' | 'replicas'>): void {
+function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<ParsedChaosOptions, 'nodes' | 'replicas'>): void {
   if (nodes + EXTRA_NODES > NODES_MAX) {
-    throw usage(`--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`)
+    throw usageError(`--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`)
   }
   if (replicas < 3) {
-    throw usage(`--replicas: ${name} kills nodes while replicas move; give at least 3`)
+    throw usageError(`--replicas: ${name} kills nodes while replicas move; give at least 3`)
   }
 }
 
 function timed(scenario: Scenario, { minutes }: ChaosArguments): Scenario {
   if (minutes === undefined) return scenario
-  if (scenario.lasts !== true) throw usage(`--minutes applies only to mixed; use --repeat for ${scenario.name}`)
+  if (scenario.lasts !== true) throw usageError(`--minutes applies only to mixed; use --repeat for ${scenario.name}`)
   const value = Number(minutes)
-  if (!(value > 0)) throw usage(`--minutes: ${minutes} is not a positive number`)
+  if (!(value > 0)) throw usageError(`--minutes: ${minutes} is not a positive number`)
   return { ...scenario, roundMs: value * 60_000 }
 }
 
 async function clientOf(name: string): Promise<LoadClientName> {
   const client = loadClientNames.find((known) => known === name)
   if (client === undefined) {
-    throw usage(`--client: unknown client ${name}; choose one of ${loadClientNames.join(', ')}`)
+    throw usageError(`--client: unknown client ${name}; choose one of ${loadClientNames.join(', ')}`)
   }
   const missing = await loadClients[client].missing()
   if (missing !== undefined) throw new Failure(`--client ${name}: ${missing}`)
@@ -151,27 +151,27 @@ function commandLine(program: string, name: string | undefined, given: ChaosArgu
  */
 async function portBase(given: string | undefined): Promise<number> {
   if (given !== undefined) {
-    const first = wholeNumber(given, '--port', 1)
+    const first = parseWholeNumber(given, '--port', 1)
     if (first > PORT_HIGHEST) {
-      throw usage(`--port: the nodes need ${PORTS} ports, so the first can be at most ${PORT_HIGHEST}`)
+      throw usageError(`--port: the nodes need ${PORTS_PER_CLUSTER} ports, so the first can be at most ${PORT_HIGHEST}`)
     }
     const taken = await takenPort(first)
     if (taken === undefined) return first
     throw new Failure(
-      `port ${taken} is in use; the nodes need ports ${first} to ${first + PORTS - 1}. Change --port, or omit it to use free ports`,
+      `port ${taken} is in use; the nodes need ports ${first} to ${first + PORTS_PER_CLUSTER - 1}. Change --port, or omit it to use free ports`,
     )
   }
-  const ranges = Math.floor((PORT_LAST - PORT_FIRST) / PORTS)
+  const ranges = Math.floor((PORT_LAST - PORT_FIRST) / PORTS_PER_CLUSTER)
   for (let i = 0; i < ranges; i++) {
-    const first = PORT_FIRST + ((process.pid + i) % ranges) * PORTS
+    const first = PORT_FIRST + ((process.pid + i) % ranges) * PORTS_PER_CLUSTER
     if ((await takenPort(first)) === undefined) return first
   }
   throw new Failure(
-    `no range of ${PORTS} free ports between ${PORT_FIRST} and ${PORT_LAST}; give the first port of another range with --port`,
+    `no range of ${PORTS_PER_CLUSTER} free ports between ${PORT_FIRST} and ${PORT_LAST}; give the first port of another range with --port`,
   )
 }
 
 async function takenPort(first: number): Promise<number | undefined> {
-  for (let port = first; port < first + PORTS; port++) if (!(await isFree(port))) return port
+  for (let port = first; port < first + PORTS_PER_CLUSTER; port++) if (!(await isFree(port))) return port
   return undefined
 }

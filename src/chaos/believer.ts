@@ -5,19 +5,19 @@
 import type { ClientEnv } from '../client/client-env.ts'
 import { RequestError } from '../client/client-error.ts'
 import type { NetAddress } from '../env/network.ts'
-import { Direct } from './clients/direct.ts'
+import { SingleNodeClient } from './clients/direct.ts'
 import type { Recorder } from './history/recorder.ts'
 
 const BROKER_MS_MAX = 5_000
 
 /** Connects and returns a function that sends the requests. That function resolves when all have a response or the connection is lost. */
-export async function believe(
+export async function connectStaleClient(
   env: ClientEnv,
   recorder: Recorder,
   to: { readonly address: NetAddress; readonly topic: string; readonly name: string },
   partitions: readonly number[],
 ): Promise<() => Promise<void>> {
-  const direct = await connected(() => Direct.open(env, to.address, recorder, to.topic, to.name))
+  const direct = await connected(() => SingleNodeClient.open(env, to.address, recorder, to.topic, to.name))
   return async () => {
     if (direct === undefined) return
     await Promise.all(
@@ -28,7 +28,7 @@ export async function believe(
 }
 
 /** Returns undefined if the node does not accept the connection in time, in which case there is no stale client. */
-async function connected(open: () => Promise<Direct>): Promise<Direct | undefined> {
+async function connected(open: () => Promise<SingleNodeClient>): Promise<SingleNodeClient | undefined> {
   try {
     return await open()
   } catch (error) {

@@ -7,14 +7,14 @@ interface Kind {
   /** The description that follows the node's name, as in `node 2 killed`. */
   readonly text: string
   /** The repair that undoes the fault, or null if the fault is permanent. */
-  readonly mend: MendName | null
+  readonly mend: RepairName | null
   /** How the report labels the node's downtime, or null if the node keeps running. */
   readonly down: DownSpan['how'] | null
   /** True if the node stays alive without learning that it has lost leadership. */
   readonly deposed?: boolean
 }
 
-export type MendName = 'restart' | 'resume' | 'heal' | 'free-disk'
+export type RepairName = 'restart' | 'resume' | 'heal' | 'free-disk'
 
 const table = {
   /** SIGKILL. */
@@ -39,6 +39,6 @@ const table = {
   destroy: { kind: 'destruction', text: 'destroyed', mend: null, down: 'killed' },
 } as const satisfies Readonly<Record<string, Kind>>
 
-export type BreakageName = keyof typeof table
+export type NodeFaultName = keyof typeof table
 
-export const breakages: Readonly<Record<BreakageName, Kind>> = table
+export const nodeFaults: Readonly<Record<NodeFaultName, Kind>> = table

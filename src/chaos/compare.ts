@@ -1,11 +1,11 @@
 // Compares two clients' reads of the log, record by record.
 
-import type { WholeRecord } from './clients/whole-log.ts'
+import type { RecordDigest } from './clients/whole-log.ts'
 
 /** Describes the first difference, or returns undefined if the reads are identical. */
-export function difference(
-  ours: readonly (readonly WholeRecord[])[],
-  theirs: readonly (readonly WholeRecord[])[],
+export function firstRecordDifference(
+  ours: readonly (readonly RecordDigest[])[],
+  theirs: readonly (readonly RecordDigest[])[],
 ): string | undefined {
   for (const [partition, records] of ours.entries()) {
     const others = theirs[partition] ?? []
@@ -20,7 +20,7 @@ export function difference(
   return undefined
 }
 
-function named(record: WholeRecord | undefined): string {
+function named(record: RecordDigest | undefined): string {
   if (record === undefined) return 'absent'
   return `${record.token} at offset ${record.offset} (timestamp and checksum ${record.digest})`
 }

@@ -9,7 +9,7 @@ import { damageJournal } from '../storage/recovery/damage-journal.ts'
 const PLACES = 6
 
 /** Flips bits in the data directory. Returns false if there is nothing to corrupt yet. */
-export async function damage(data: string, chance: Prng, isRunning: boolean): Promise<boolean> {
+export async function corruptDataFiles(data: string, chance: Prng, isRunning: boolean): Promise<boolean> {
   const segments = readdirSync(data, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.log'))
     .map((name) => path.join(data, name))

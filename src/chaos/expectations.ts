@@ -2,7 +2,7 @@
 // reported, not checked.
 
 import type { PhaseFigures } from './phases.ts'
-import { count, lasting } from './report/words.ts'
+import { count, formatPreciseDuration } from './report/words.ts'
 
 export interface Expectation {
   /** The expectation as a complete sentence. */
@@ -16,11 +16,11 @@ const PAUSE_MS_MAX = 15_000
 
 export const everythingAcknowledged: Expectation = { text: 'Every record is acknowledged.', judge: allAcknowledged }
 
-export const goesOn: Expectation = {
+export const writesContinue: Expectation = {
   text: `A majority is up: every record is acknowledged, and writes stall for at most ${PAUSE_MS_MAX / 1000} s.`,
   judge: (figures) => {
     if (figures.unavailableMs > PAUSE_MS_MAX) {
-      return `Nothing was acknowledged for ${lasting(figures.unavailableMs)}.`
+      return `Nothing was acknowledged for ${formatPreciseDuration(figures.unavailableMs)}.`
     }
     return allAcknowledged(figures)
   },
@@ -34,7 +34,7 @@ export const nothingAcknowledged: Expectation = {
       : `${count(wrongly, 'record')} ${wrongly === 1 ? 'was' : 'were'} acknowledged without a majority.`,
 }
 
-export const mayWait: Expectation = {
+export const writesMayStall: Expectation = {
   text: 'Writes may stall, but no acknowledged record is lost.',
   judge: () => undefined,
 }

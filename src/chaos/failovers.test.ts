@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Delivery } from './clients/driver.ts'
-import type { Seen } from './clients/monitor.ts'
+import type { LeaderObservation } from './clients/monitor.ts'
 import { failoversOf } from './failovers.ts'
-import type { Break } from './journal.ts'
+import type { InjectedFault } from './journal.ts'
 import { leaderSpans, timelineOf } from './timeline.ts'
 
-const seen = (atMs: number, node: number, partition: number, leader: number, epoch: number): Seen => ({
+const seen = (atMs: number, node: number, partition: number, leader: number, epoch: number): LeaderObservation => ({
   atMs,
   node,
   partition,
@@ -16,7 +16,7 @@ const seen = (atMs: number, node: number, partition: number, leader: number, epo
   isr: [1, 2, 3],
 })
 
-const kill: Break = {
+const kill: InjectedFault = {
   how: 'kill',
   node: 1,
   fromMs: 1_000,

@@ -1,14 +1,14 @@
 // Computes failover times from the metadata log and the deliveries that were recorded during the run.
 
 import type { Delivery } from './clients/driver.ts'
-import type { Seen } from './clients/monitor.ts'
-import type { Break } from './journal.ts'
+import type { LeaderObservation } from './clients/monitor.ts'
+import type { InjectedFault } from './journal.ts'
 import type { Failover, FailoverKind } from './report-data.ts'
 
 /** `deliveries` must be sorted by `sentMs`. */
 export function failoversOf(
-  breaks: readonly Break[],
-  log: readonly Seen[],
+  breaks: readonly InjectedFault[],
+  log: readonly LeaderObservation[],
   deliveries: readonly Delivery[],
 ): Failover[] {
   return breaks.flatMap((one, fault) => {
@@ -23,11 +23,14 @@ export function failoversOf(
 }
 
 /** The time until every partition that lost its leader had a new one. Undefined if none lost it or the node returned first. */
-function newLeaderMs({ orphans, node, fromMs, toMs }: Break, log: readonly Seen[]): number | undefined {
+function newLeaderMs(
+  { orphans, node, fromMs, toMs }: InjectedFault,
+  log: readonly LeaderObservation[],
+): number | undefined {
   const untilMs = toMs ?? Infinity
   return latest(
     orphans.map((partition) => {
-      const isNew = (seen: Seen) =>
+      const isNew = (seen: LeaderObservation) =>
         seen.atMs >= fromMs &&
         seen.partition === partition &&
         seen.node !== node &&
@@ -41,7 +44,7 @@ function newLeaderMs({ orphans, node, fromMs, toMs }: Break, log: readonly Seen[
 
 /** The time until every partition that lost its leader had acknowledged a record sent after the fault. */
 function nextAcknowledgementMs(
-  { orphans, fromMs, toMs = Infinity }: Break,
+  { orphans, fromMs, toMs = Infinity }: InjectedFault,
   deliveries: readonly Delivery[],
 ): number | undefined {
   const first = new Map<number, number>()

@@ -3,26 +3,26 @@
 import { cpus, loadavg, totalmem } from 'node:os'
 import { VERSION } from '../base/version.ts'
 import type { Delivery } from './clients/driver.ts'
-import type { Seen } from './clients/monitor.ts'
+import type { LeaderObservation } from './clients/monitor.ts'
 import type { Anomaly } from './history/anomaly.ts'
-import { owedAfter } from './disaster/forgone.ts'
-import type { Loss } from './disaster/disaster.ts'
-import { restoresOf } from './disaster/restores.ts'
+import { adjustForLosses } from './disaster/forgone.ts'
+import type { ClusterLoss } from './disaster/disaster.ts'
+import { restoreTimings } from './disaster/restores.ts'
 import { checkHistory } from './history/check.ts'
 import type { History } from './history/history.ts'
-import { breakages } from './breakages.ts'
+import { nodeFaults } from './breakages.ts'
 import { failoversOf } from './failovers.ts'
-import type { Break, Journal } from './journal.ts'
+import type { InjectedFault, RunJournal } from './journal.ts'
 import type { ChaosOptions } from './options.ts'
 import { phasesOf } from './phases.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
-import type { LastReading } from './read-back.ts'
+import type { FinalReadResult } from './read-back.ts'
 import type { Findings, Machine, ReportedAnomaly, ChaosEnd } from './report-data.ts'
 import { reportMetrics } from './report/metrics.ts'
 import { leaderSpans, timelineOf } from './timeline.ts'
 import { totalsOf } from './totals.ts'
 
-export interface FoundByRun {
+export interface RunObservations {
   readonly options: ChaosOptions
   /** The cluster size, or undefined if the run ended before it was known. */
   readonly nodes: number | undefined
@@ -32,13 +32,13 @@ export interface FoundByRun {
   readonly endedMs: number
   readonly rounds: number
   readonly end: ChaosEnd
-  readonly journal: Journal
+  readonly journal: RunJournal
   readonly deliveries: readonly Delivery[]
   /** One metadata change log per cluster. */
-  readonly metadata: readonly (readonly Seen[])[]
-  readonly losses: readonly Loss[]
+  readonly metadata: readonly (readonly LeaderObservation[])[]
+  readonly losses: readonly ClusterLoss[]
   readonly history: History
-  readonly reading: LastReading | undefined
+  readonly reading: FinalReadResult | undefined
   readonly pipeline?: Pick<Pipeline, 'anomalies' | 'figures'> | undefined
 }
 
@@ -51,15 +51,15 @@ export function machineNow(): Machine {
   }
 }
 
-export function findingsOf(found: FoundByRun): Findings {
+export function findingsOf(found: RunObservations): Findings {
   const { options, startedMs, endedMs, journal, reading, metadata, losses } = found
   const { scenario, given } = options
   const deliveries = found.deliveries.toSorted((a, b) => a.sentMs - b.sentMs)
   const breaks = journal.breaks.toSorted((a, b) => a.fromMs - b.fromMs)
   const durationMs = Math.round(endedMs - startedMs)
   const since = (ms: number) => Math.round(ms - startedMs)
-  const toMs = (one: Break) => (one.toMs === undefined ? null : since(one.toMs))
-  const owed = reading?.whole === undefined ? undefined : owedAfter(losses, found.history, reading.whole)
+  const toMs = (one: InjectedFault) => (one.toMs === undefined ? null : since(one.toMs))
+  const owed = reading?.whole === undefined ? undefined : adjustForLosses(losses, found.history, reading.whole)
   const anomalies = owed === undefined ? [] : [...owed.anomalies, ...checkHistory(owed.history)]
   return {
     version: 1,
@@ -84,13 +84,13 @@ export function findingsOf(found: FoundByRun): Findings {
     totals: totalsOf(found.history, reading?.whole, anomalies, owed?.forgone),
     phases: phasesOf(journal.phases, deliveries, startedMs),
     faults: breaks.map((one) => ({
-      kind: breakages[one.how].kind,
-      text: `node ${one.node} ${breakages[one.how].text}`,
+      kind: nodeFaults[one.how].kind,
+      text: `node ${one.node} ${nodeFaults[one.how].text}`,
       node: one.node,
       fromMs: since(one.fromMs),
       toMs: toMs(one),
     })),
-    failovers: [...failoversOf(breaks, metadata.flat(), deliveries), ...restoresOf(losses, breaks)],
+    failovers: [...failoversOf(breaks, metadata.flat(), deliveries), ...restoreTimings(losses, breaks)],
     anomalies: [...anomalies, ...(found.pipeline?.anomalies ?? [])].map((anomaly) =>
       reported(anomaly, options.command),
     ),
@@ -99,7 +99,7 @@ export function findingsOf(found: FoundByRun): Findings {
     timeline: timelineOf(deliveries, startedMs, durationMs),
     leaders: metadata.flatMap((log) => leaderSpans(log, breaks, { startedMs, endedMs })),
     nodesDown: breaks.flatMap((one) => {
-      const { down: how } = breakages[one.how]
+      const { down: how } = nodeFaults[one.how]
       if (how === null) return []
       return { node: one.node, fromMs: since(one.fromMs), toMs: toMs(one), how }
     }),

@@ -6,13 +6,13 @@ import type { NetAddress } from '../env/network.ts'
 import { withClusterAt } from './clients/addresses.ts'
 import { nowMs } from './clients/load.ts'
 import { runOk } from './processes/process.ts'
-import { breakages, type BreakageName, type MendName } from './breakages.ts'
-import type { GivenClusterOptions } from './options.ts'
+import { nodeFaults, type NodeFaultName, type RepairName } from './breakages.ts'
+import type { ExternalClusterOptions } from './options.ts'
 import type { ChaosCluster } from './subject.ts'
 
 const COMMAND_MS_MAX = 120_000
 
-export class GivenCluster implements ChaosCluster {
+export class ExternalCluster implements ChaosCluster {
   readonly kafka: ReadonlyMap<number, NetAddress>
   readonly http: ReadonlyMap<number, NetAddress> = new Map()
   /** False because the fault command may be unable to fill disks, so `mixed` does not try to. */
@@ -26,11 +26,11 @@ export class GivenCluster implements ChaosCluster {
   }
 
   /** Discovers the cluster's nodes. Throws if no bootstrap address responds. */
-  static async find(env: ClientEnv, given: GivenClusterOptions): Promise<GivenCluster> {
+  static async find(env: ClientEnv, given: ExternalClusterOptions): Promise<ExternalCluster> {
     const { nodes } = await withClusterAt(env, given.bootstrap, (cluster) => cluster.refresh([]))
     const ordered = nodes.toSorted((a, b) => a.id - b.id)
     const addresses = new Map(ordered.map(({ id, host, port }) => [id, { host, port }]))
-    return new GivenCluster(addresses, given.faultCommand)
+    return new ExternalCluster(addresses, given.faultCommand)
   }
 
   get ids(): readonly number[] {
@@ -41,19 +41,19 @@ export class GivenCluster implements ChaosCluster {
     return this.ids.filter((id) => !this.#down.has(id))
   }
 
-  async break(node: number, how: BreakageName): Promise<number> {
-    const { down } = breakages[how]
+  async break(node: number, how: NodeFaultName): Promise<number> {
+    const { down } = nodeFaults[how]
     if (down !== null && down !== 'cut off') this.#down.add(node)
     await this.#call(how, node)
     return nowMs() // the exact time at which the command injected the fault is unknown
   }
 
-  async mend(node: number, how: MendName): Promise<void> {
+  async mend(node: number, how: RepairName): Promise<void> {
     await this.#call(how, node)
     this.#down.delete(node)
   }
 
-  async #call(name: BreakageName | MendName, node: number): Promise<void> {
+  async #call(name: NodeFaultName | RepairName, node: number): Promise<void> {
     if (this.#faultCommand === undefined) throw new Error('No --fault-command was given.')
     // Run the command through the shell, with two extra arguments.
     const line = `${this.#faultCommand} "$@"`

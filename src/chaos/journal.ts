@@ -1,12 +1,12 @@
 // The log of a run's phases, faults and recoveries. Times are Unix times in milliseconds, which the report later converts to relative
 // times.
 
-import type { BreakageName } from './breakages.ts'
+import type { NodeFaultName } from './breakages.ts'
 import type { PhaseSpan } from './phases.ts'
 import type { MetricSample } from './report-data.ts'
 
-export interface Break {
-  readonly how: BreakageName
+export interface InjectedFault {
+  readonly how: NodeFaultName
   readonly node: number
   fromMs: number
   toMs: number | undefined
@@ -20,17 +20,17 @@ export interface Break {
   isOver: boolean
 }
 
-export interface Sample extends Omit<MetricSample, 'fault'> {
-  readonly of: Break
+export interface FaultMetricSample extends Omit<MetricSample, 'fault'> {
+  readonly of: InjectedFault
 }
 
-export class Journal {
+export class RunJournal {
   readonly phases: PhaseSpan[] = []
-  readonly breaks: Break[] = []
-  readonly samples: Sample[] = []
+  readonly breaks: InjectedFault[] = []
+  readonly samples: FaultMetricSample[] = []
 
   /** The faults that are still active. */
-  get open(): Break[] {
+  get open(): InjectedFault[] {
     return this.breaks.filter(({ toMs }) => toMs === undefined)
   }
 }

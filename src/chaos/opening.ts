@@ -4,17 +4,17 @@ import type { ClientEnv } from '../client/client-env.ts'
 import { createTopic } from '../client/admin/topics.ts'
 import { configsOfTopic, storeSettings } from './disaster/store.ts'
 import { withClusterAt } from './clients/addresses.ts'
-import { Driver } from './clients/driver.ts'
+import { LoadDriver } from './clients/driver.ts'
 import { loadClients } from './clients/load-clients.ts'
-import { Monitor } from './clients/monitor.ts'
+import { MetadataMonitor } from './clients/monitor.ts'
 import type { Recorder } from './history/recorder.ts'
-import { GivenCluster } from './given-cluster.ts'
+import { ExternalCluster } from './given-cluster.ts'
 import type { ChaosOptions } from './options.ts'
-import { OwnCluster, type OwnClusterOptions } from './own-cluster.ts'
+import { LocalChaosCluster, type LocalChaosClusterOptions } from './own-cluster.ts'
 import { scalingSettings } from './scaling/settings.ts'
 import { EXTRA_NODES } from './scenario.ts'
-import { fittingBytes } from './small-disk.ts'
-import type { Stopping } from './stopping.ts'
+import { recordBytesThatFit } from './small-disk.ts'
+import type { RunCancellation } from './stopping.ts'
 import { kafkaAddresses, type ChaosCluster } from './subject.ts'
 
 const RECORD_BYTES = 200
@@ -22,18 +22,18 @@ const RECORD_BYTES = 200
 const DELIVERY_MS = 120_000
 const ASK_EVERY_MS = 15
 
-type PlaceOfCluster = Pick<OwnClusterOptions, 'nodes' | 'portBase' | 'firstId'>
+type PlaceOfCluster = Pick<LocalChaosClusterOptions, 'nodes' | 'portBase' | 'firstId'>
 
 /** Opens and owns a run's resources. `close` releases everything opened so far, even after a partial setup. */
-export class Opening {
+export class RunResources {
   readonly #env: ClientEnv
   readonly #options: ChaosOptions
-  readonly #stopping: Stopping
+  readonly #stopping: RunCancellation
   readonly #subjects: ChaosCluster[] = []
-  readonly #monitors: Monitor[] = []
-  readonly #drivers: Driver[] = []
+  readonly #monitors: MetadataMonitor[] = []
+  readonly #drivers: LoadDriver[] = []
 
-  constructor(env: ClientEnv, options: ChaosOptions, stopping: Stopping) {
+  constructor(env: ClientEnv, options: ChaosOptions, stopping: RunCancellation) {
     this.#env = env
     this.#options = options
     this.#stopping = stopping
@@ -48,22 +48,22 @@ export class Opening {
   /** The bootstrap addresses for a client that lasts the whole run and may outlive the current nodes. */
   bootstrapOf(subject: ChaosCluster): string {
     const { scenario, nodes } = this.#options
-    const isScaled = subject instanceof OwnCluster && scenario.founders !== undefined
+    const isScaled = subject instanceof LocalChaosCluster && scenario.founders !== undefined
     return isScaled ? subject.bootstrapFor(nodes + EXTRA_NODES) : kafkaAddresses(subject)
   }
 
   /** One monitor per cluster, in order of creation. */
-  get monitors(): readonly Monitor[] {
+  get monitors(): readonly MetadataMonitor[] {
     return this.#monitors
   }
 
-  get drivers(): readonly Driver[] {
+  get drivers(): readonly LoadDriver[] {
     return this.#drivers
   }
 
   async open(
     recorder: Recorder,
-  ): Promise<{ readonly subject: ChaosCluster; readonly monitor: Monitor; readonly driver: Driver }> {
+  ): Promise<{ readonly subject: ChaosCluster; readonly monitor: MetadataMonitor; readonly driver: LoadDriver }> {
     const subject = await this.#find()
     await this.#makeTopic(subject)
     const monitor = this.#watch(subject)
@@ -71,21 +71,23 @@ export class Opening {
   }
 
   /** Starts an additional cluster, without creating the topic. */
-  async openAnother(place: PlaceOfCluster): Promise<{ readonly subject: ChaosCluster; readonly monitor: Monitor }> {
+  async openAnother(
+    place: PlaceOfCluster,
+  ): Promise<{ readonly subject: ChaosCluster; readonly monitor: MetadataMonitor }> {
     const subject = await this.#startCluster(place)
     return { subject, monitor: this.#watch(subject) }
   }
 
   /** Starts a load driver and resolves when it is ready to send. The topic must exist. */
-  async openDriver(subject: ChaosCluster, recorder: Recorder): Promise<Driver> {
+  async openDriver(subject: ChaosCluster, recorder: Recorder): Promise<LoadDriver> {
     const driver = this.#makeDriver(subject, recorder)
     this.#drivers.push(driver)
     await this.#stopping.before(driver.ready())
     return driver
   }
 
-  #watch(subject: ChaosCluster): Monitor {
-    const monitor = new Monitor(this.#env, {
+  #watch(subject: ChaosCluster): MetadataMonitor {
+    const monitor = new MetadataMonitor(this.#env, {
       topic: this.#options.topic,
       nodes: subject.kafka,
       isRunning: (id) => subject.running.includes(id),
@@ -98,14 +100,14 @@ export class Opening {
   async #find(): Promise<ChaosCluster> {
     const { given } = this.#options
     if (given === undefined) return this.#startCluster(this.#options)
-    const cluster = await GivenCluster.find(this.#env, given)
+    const cluster = await ExternalCluster.find(this.#env, given)
     this.#subjects.push(cluster)
     return cluster
   }
 
   async #startCluster(place: PlaceOfCluster): Promise<ChaosCluster> {
     const { scenario } = this.#options
-    const cluster = new OwnCluster({
+    const cluster = new LocalChaosCluster({
       ...this.#options,
       ...place,
       nodes: scenario.founders?.(place.nodes) ?? place.nodes,
@@ -141,14 +143,14 @@ export class Opening {
   get #recordBytes(): number {
     const { scenario } = this.#options
     const wanted = scenario.recordBytes ?? RECORD_BYTES
-    return scenario.smallDisks === undefined ? wanted : fittingBytes(wanted, this.#records)
+    return scenario.smallDisks === undefined ? wanted : recordBytesThatFit(wanted, this.#records)
   }
 
-  #makeDriver(subject: ChaosCluster, recorder: Recorder): Driver {
+  #makeDriver(subject: ChaosCluster, recorder: Recorder): LoadDriver {
     const { acks, client: name, topic, partitions, scenario } = this.#options
     const client = loadClients[name]
     const kept = acks === 'all' ? {} : { acks, idempotent: false, ordered: false }
-    return new Driver(
+    return new LoadDriver(
       {
         client: { ...client, ...kept },
         bootstrap: this.bootstrapOf(subject),

@@ -18,7 +18,7 @@ export interface ChaosOptions {
   /** The command line that reproduces this run. */
   readonly command: string
   /** An existing cluster and its fault command, or undefined if the run starts its own cluster. */
-  readonly given: GivenClusterOptions | undefined
+  readonly given: ExternalClusterOptions | undefined
   /** The command that runs `chronik`. */
   readonly program: readonly [program: string, ...args: string[]]
   /** The first port of the range that the nodes use. */
@@ -27,7 +27,7 @@ export interface ChaosOptions {
   readonly directory: string
 }
 
-export interface GivenClusterOptions {
+export interface ExternalClusterOptions {
   /** `host:port,…` */
   readonly bootstrap: string
   /** Undefined if no faults are injected. */

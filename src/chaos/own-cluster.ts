@@ -6,12 +6,12 @@ import { Failure } from '../base/failure.ts'
 import { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
 import { ClusterProcesses } from './processes/nodes.ts'
-import type { BreakageName, MendName } from './breakages.ts'
-import { damage } from './damage.ts'
+import type { NodeFaultName, RepairName } from './breakages.ts'
+import { corruptDataFiles } from './damage.ts'
 import { mountSmallDisks, type SmallDisk } from './small-disk.ts'
 import type { ChaosCluster } from './subject.ts'
 
-export interface OwnClusterOptions {
+export interface LocalChaosClusterOptions {
   readonly directory: string
   readonly nodes: number
   readonly portBase: number
@@ -28,16 +28,16 @@ export interface OwnClusterOptions {
   readonly settings: readonly string[]
 }
 
-export class OwnCluster implements ChaosCluster {
+export class LocalChaosCluster implements ChaosCluster {
   readonly kafka: ReadonlyMap<number, NetAddress>
   readonly http: ReadonlyMap<number, NetAddress>
   readonly #cluster: ClusterProcesses
   readonly #disks = new Map<number, SmallDisk>()
-  readonly #smallDisks: OwnClusterOptions['smallDisks']
+  readonly #smallDisks: LocalChaosClusterOptions['smallDisks']
   readonly #recordsBytes: number
   readonly #chance: Prng
 
-  constructor(options: OwnClusterOptions) {
+  constructor(options: LocalChaosClusterOptions) {
     this.#smallDisks = options.smallDisks
     this.#recordsBytes = options.recordsBytes
     this.#chance = new Prng(`damage ${options.seed}`)
@@ -86,13 +86,13 @@ export class OwnCluster implements ChaosCluster {
     return this.#cluster.bootstrapFor(nodes)
   }
 
-  async break(node: number, how: BreakageName): Promise<number> {
+  async break(node: number, how: NodeFaultName): Promise<number> {
     const struckMs = nowMs()
     await this.#break(node, how)
     return struckMs
   }
 
-  async #break(node: number, how: BreakageName): Promise<void> {
+  async #break(node: number, how: NodeFaultName): Promise<void> {
     const { links, ids } = this.#cluster
     switch (how) {
       case 'kill':
@@ -113,10 +113,10 @@ export class OwnCluster implements ChaosCluster {
         return this.#diskOf(node).fill()
       case 'corrupt':
         await this.#cluster.kill(node)
-        await damage(this.#cluster.dataOf(node), this.#chance, false)
+        await corruptDataFiles(this.#cluster.dataOf(node), this.#chance, false)
         return
       case 'rot':
-        await damage(this.#cluster.dataOf(node), this.#chance, true)
+        await corruptDataFiles(this.#cluster.dataOf(node), this.#chance, true)
         return
       case 'destroy':
         await this.#cluster.kill(node)
@@ -125,7 +125,7 @@ export class OwnCluster implements ChaosCluster {
     }
   }
 
-  async mend(node: number, how: MendName): Promise<void> {
+  async mend(node: number, how: RepairName): Promise<void> {
     switch (how) {
       case 'restart':
         await this.#cluster.start(node)

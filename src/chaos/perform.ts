@@ -4,10 +4,10 @@ import { accessSync, constants, mkdirSync, mkdtempSync, rmSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { messageOfError } from '../base/error-text.ts'
-import { Failure, usage } from '../base/failure.ts'
+import { Failure, usageError } from '../base/failure.ts'
 import { REPEAT_MS, onSignal } from '../env/node/signals.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
-import type { Asked, ChaosArguments } from './asked.ts'
+import type { ParsedChaosOptions, ChaosArguments } from './asked.ts'
 import type { Terminal } from './live/terminal.ts'
 import { liveView } from './live/view.ts'
 import { keepEvidence } from './evidence.ts'
@@ -16,17 +16,17 @@ import { renderHtml } from './report/html.ts'
 import { renderText } from './report/text.ts'
 import { chaosVerdict } from './report/verdict.ts'
 import { ChaosRun } from './run.ts'
-import { Stopping } from './stopping.ts'
+import { RunCancellation } from './stopping.ts'
 
 const COLUMNS = 100
 
 /** Runs the scenario and throws `Failure` unless it passes. */
-export async function perform(asked: Asked, given: ChaosArguments): Promise<void> {
+export async function runChaosCommand(asked: ParsedChaosOptions, given: ChaosArguments): Promise<void> {
   if (given.report !== undefined) await prepareReports(given.report)
   const directory = workDirectory(tmpdir())
   const remove = (): void => rmSync(directory, { recursive: true, force: true })
   process.once('exit', remove)
-  const stopping = new Stopping()
+  const stopping = new RunCancellation()
   const off = stopOnSignals(stopping)
   const view = liveView(terminalOf(process.stderr), `chronik chaos ${asked.scenario.name}`)
   const run = new ChaosRun({ ...asked, directory }, view, stopping)
@@ -74,7 +74,7 @@ export async function prepareReports(directory: string): Promise<void> {
     await disk.makeDirectory(path.resolve(directory))
     accessSync(directory, constants.W_OK)
   } catch (error) {
-    throw usage(`--report: ${messageOfError(error)}`)
+    throw usageError(`--report: ${messageOfError(error)}`)
   }
 }
 
@@ -88,13 +88,13 @@ function writeReport(directory: string, report: ChaosReport): string {
 }
 
 /** The first signal ends the scenario, and the records written so far are still checked. A second signal exits immediately. */
-function stopOnSignals(stopping: Stopping): () => void {
+function stopOnSignals(stopping: RunCancellation): () => void {
   let firstAtMs: number | undefined
   return onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], () => {
     const nowMs = performance.now()
     if (firstAtMs === undefined) {
       firstAtMs = nowMs
-      stopping.ask('The run was interrupted.')
+      stopping.cancel('The run was interrupted.')
     } else if (nowMs - firstAtMs >= REPEAT_MS) {
       process.exit(1)
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Delivery } from './clients/driver.ts'
 import type { CallOutcome } from './history/history.ts'
-import { everythingAcknowledged, goesOn, nothingAcknowledged } from './expectations.ts'
+import { everythingAcknowledged, writesContinue, nothingAcknowledged } from './expectations.ts'
 import { phasesOf, unavailableMs } from './phases.ts'
 
 function delivery(n: number, sentMs: number, settledMs?: number, outcome: CallOutcome = 'ok'): Delivery {
@@ -54,7 +54,8 @@ test('without a majority, only acknowledgements before the end of the phase are 
 
 test('with a majority, writes may stall only briefly', () => {
   const judged = (settledMs: number) =>
-    phasesOf([{ name: 'c', expectation: goesOn, ...span(0, 60_000) }], [delivery(0, 10, settledMs)], 0)[0]?.unmet.length
+    phasesOf([{ name: 'c', expectation: writesContinue, ...span(0, 60_000) }], [delivery(0, 10, settledMs)], 0)[0]
+      ?.unmet.length
   assert.equal(judged(5_000), 0)
   assert.equal(judged(30_000), 1)
 })

@@ -2,16 +2,16 @@
 
 import { nowMs } from './clients/load.ts'
 import type { CallOutcome } from './history/history.ts'
-import { breakages } from './breakages.ts'
+import { nodeFaults } from './breakages.ts'
 import type { ChaosOptions } from './options.ts'
-import type { StageParts } from './stage.ts'
+import type { ScenarioStageParts } from './stage.ts'
 
 const EVERY_MS = 250
 /** The estimated time for startup and the final read. */
 const AROUND_MS = 4_000
 
-export class Progressing {
-  readonly #parts: StageParts
+export class RunProgressReporter {
+  readonly #parts: ScenarioStageParts
   readonly #options: ChaosOptions
   readonly #startedMs: number
   readonly #round: () => number
@@ -20,7 +20,7 @@ export class Progressing {
   #atMs = nowMs()
 
   constructor(
-    parts: StageParts,
+    parts: ScenarioStageParts,
     options: ChaosOptions,
     startedMs: number,
     /** Returns the number of completed rounds. */
@@ -58,7 +58,7 @@ export class Progressing {
       indeterminate: settled('indeterminate'),
       leaders: Object.fromEntries(subject.ids.map((id) => [id, led(id)])),
       down: subject.ids.filter((id) => !subject.running.includes(id)),
-      faults: journal.open.map(({ node, how }) => `node ${node} ${breakages[how].text}`),
+      faults: journal.open.map(({ node, how }) => `node ${node} ${nodeFaults[how].text}`),
       round: Math.min(this.#round() + 1, repeat),
       rounds: repeat,
     })

@@ -4,23 +4,23 @@ import { messageOfError } from '../base/error-text.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import { nowMs } from './clients/load.ts'
 import { loadClients } from './clients/load-clients.ts'
-import { recordLibrdkafka, recordWhole } from './clients/recorded-reading.ts'
-import type { TopicAt, WholePartition } from './clients/whole-log.ts'
+import { recordLibrdkafka, recordFinalRead } from './clients/recorded-reading.ts'
+import type { TopicLocation, PartitionContents } from './clients/whole-log.ts'
 import type { Recorder } from './history/recorder.ts'
-import { difference } from './compare.ts'
+import { firstRecordDifference } from './compare.ts'
 import type { ReadBack } from './report-data.ts'
 
-export interface LastReading {
+export interface FinalReadResult {
   /** The log's contents, or undefined if it could not be read. */
-  readonly whole: readonly WholePartition[] | undefined
+  readonly whole: readonly PartitionContents[] | undefined
   readonly readBack: readonly ReadBack[]
 }
 
-export async function readBack(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<LastReading> {
+export async function readBack(env: ClientEnv, recorder: Recorder, where: TopicLocation): Promise<FinalReadResult> {
   const startedMs = nowMs()
-  let whole: readonly WholePartition[]
+  let whole: readonly PartitionContents[]
   try {
-    whole = await recordWhole(env, recorder, where)
+    whole = await recordFinalRead(env, recorder, where)
   } catch (error) {
     return { whole: undefined, readBack: [{ client: 'chronik', result: 'failed', text: textOf(error) }] }
   }
@@ -28,14 +28,18 @@ export async function readBack(env: ClientEnv, recorder: Recorder, where: TopicA
   return { whole, readBack: [ours, await byLibrdkafka(recorder, where, whole)] }
 }
 
-async function byLibrdkafka(recorder: Recorder, where: TopicAt, whole: readonly WholePartition[]): Promise<ReadBack> {
+async function byLibrdkafka(
+  recorder: Recorder,
+  where: TopicLocation,
+  whole: readonly PartitionContents[],
+): Promise<ReadBack> {
   const client = 'librdkafka'
   const missing = await loadClients.librdkafka.missing()
   if (missing !== undefined) return { client, result: 'skipped', text: `${missing}.` }
   const startedMs = nowMs()
   try {
     const theirs = await recordLibrdkafka(recorder, where, whole)
-    const text = difference(
+    const text = firstRecordDifference(
       whole.map(({ records }) => records),
       theirs,
     )

@@ -7,27 +7,27 @@ import { nodeEnv } from '../env/node/node-env.ts'
 import { raceTimeout } from '../env/retry.ts'
 import { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
-import { over } from './processes/over.ts'
-import { recordReading } from './clients/recorded-reading.ts'
+import { waitUntilSettled } from './processes/over.ts'
+import { recordConcurrentRead } from './clients/recorded-reading.ts'
 import { Recorder } from './history/recorder.ts'
 import { Disaster } from './disaster/disaster.ts'
-import { believe } from './believer.ts'
+import { connectStaleClient } from './believer.ts'
 import type { Evidence } from './evidence.ts'
 import { findingsOf, machineNow } from './findings.ts'
-import { Journal } from './journal.ts'
-import { Opening } from './opening.ts'
+import { RunJournal } from './journal.ts'
+import { RunResources } from './opening.ts'
 import type { ChaosOptions } from './options.ts'
-import { OwnCluster } from './own-cluster.ts'
+import { LocalChaosCluster } from './own-cluster.ts'
 import { Pipeline, PipelineStalled } from './pipeline/pipeline.ts'
-import { Progressing } from './progressing.ts'
-import { readBack, type LastReading } from './read-back.ts'
+import { RunProgressReporter } from './progressing.ts'
+import { readBack, type FinalReadResult } from './read-back.ts'
 import type { Findings, LiveView, ChaosEnd } from './report-data.ts'
 import { Operator } from './scaling/operator.ts'
-import { NotRecovered, Stage, type StageParts } from './stage.ts'
-import { Stopped, Stopping } from './stopping.ts'
+import { NotRecovered, ScenarioStage, type ScenarioStageParts } from './stage.ts'
+import { RunCancelled, RunCancellation } from './stopping.ts'
 import { kafkaAddresses } from './subject.ts'
 import { realTime } from './processes/process.ts'
-import { Tail } from './tail.ts'
+import { TailingConsumer } from './tail.ts'
 
 /** How long to wait for in-flight records after all faults are repaired. */
 const SETTLE_MS_MAX = 20_000
@@ -35,23 +35,23 @@ const SETTLE_MS_MAX = 20_000
 export class ChaosRun {
   readonly #options: ChaosOptions
   readonly #view: LiveView
-  readonly #stopping: Stopping
+  readonly #stopping: RunCancellation
   readonly #env = nodeEnv({ log: { level: 'silent' } })
   readonly #startedMs = nowMs()
   readonly #recorder = new Recorder(() => nowMs() - this.#startedMs)
-  readonly #journal = new Journal()
-  readonly #opening: Opening
-  #tail: Tail | undefined
+  readonly #journal = new RunJournal()
+  readonly #opening: RunResources
+  #tail: TailingConsumer | undefined
   #disaster: Disaster | undefined
   #pipeline: Pipeline | undefined
-  #reading: LastReading | undefined
+  #reading: FinalReadResult | undefined
   #rounds = 0
 
-  constructor(options: ChaosOptions, view: LiveView, stopping: Stopping) {
+  constructor(options: ChaosOptions, view: LiveView, stopping: RunCancellation) {
     this.#options = options
     this.#view = view
     this.#stopping = stopping
-    this.#opening = new Opening(this.#env, options, stopping)
+    this.#opening = new RunResources(this.#env, options, stopping)
   }
 
   /**
@@ -65,8 +65,8 @@ export class ChaosRun {
       end = await this.#everything()
     } finally {
       endedMs = nowMs()
-      await over(this.#tail?.close())
-      await over(this.#disaster?.close())
+      await waitUntilSettled(this.#tail?.close())
+      await waitUntilSettled(this.#disaster?.close())
       await this.#pipeline?.close()
       await this.#opening.close()
     }
@@ -97,15 +97,15 @@ export class ChaosRun {
   }
 
   async #everything(): Promise<ChaosEnd> {
-    let progress: Progressing | undefined
+    let progress: RunProgressReporter | undefined
     try {
       this.#view.phase('starting')
       const parts = await this.#open()
-      progress = new Progressing(parts, this.#options, this.#startedMs, () => this.#rounds)
-      await new Stage(parts).whole()
+      progress = new RunProgressReporter(parts, this.#options, this.#startedMs, () => this.#rounds)
+      await new ScenarioStage(parts).waitForFullIsr()
       await this.#pipeline?.open()
       const end = await this.#breakThings(parts)
-      if (this.#disaster?.isOpen === true) return end
+      if (this.#disaster?.isUnrestored === true) return end
       const stuck = await this.#endTail()
       this.#view.phase('reading the log back')
       const { topic, partitions } = this.#options
@@ -135,33 +135,33 @@ export class ChaosRun {
     }
   }
 
-  async #open(): Promise<StageParts> {
+  async #open(): Promise<ScenarioStageParts> {
     const open = await this.#opening.open(this.#recorder)
     const { topic, partitions, seed } = this.#options
     const [env, recorder] = [this.#env, this.#recorder]
     const [options, view, stopping] = [this.#options, this.#view, this.#stopping]
     const { subject, monitor } = open
     const where = { bootstrap: this.#opening.bootstrapOf(subject), topic, partitions }
-    this.#tail = new Tail(env, recorder, where)
+    this.#tail = new TailingConsumer(env, recorder, where)
     if (this.#options.scenario.transactional === true) {
       this.#pipeline = new Pipeline({ env, options, bootstrap: where.bootstrap, view, stopping })
     }
     let believers = 0
-    const parts: StageParts = {
+    const parts: ScenarioStageParts = {
       ...open,
       load: undefined,
       drivers: this.#opening.drivers,
       disaster: undefined,
       operator:
-        subject instanceof OwnCluster
+        subject instanceof LocalChaosCluster
           ? new Operator({ env, options, subject, monitor, journal: this.#journal, view, stopping })
           : undefined,
       pipeline: this.#pipeline,
-      readEverything: () => recordReading(env, recorder, where),
+      readEverything: () => recordConcurrentRead(env, recorder, where),
       believe: (node, led) => {
         const address = open.subject.kafka.get(node)
         if (address === undefined) throw new Error(`the address of node ${node} is unknown`)
-        return believe(env, recorder, { address, topic, name: `believer-${++believers}` }, led)
+        return connectStaleClient(env, recorder, { address, topic, name: `believer-${++believers}` }, led)
       },
       journal: this.#journal,
       view: this.#view,
@@ -173,21 +173,21 @@ export class ChaosRun {
     return parts
   }
 
-  #prepareDisaster(parts: StageParts): Disaster {
+  #prepareDisaster(parts: ScenarioStageParts): Disaster {
     const [env, recorder, options, opening] = [this.#env, this.#recorder, this.#options, this.#opening]
     const moved = async (): Promise<void> => {
-      await over(this.#tail?.close())
+      await waitUntilSettled(this.#tail?.close())
       const { topic, partitions } = options
       const bootstrap = kafkaAddresses(parts.subject)
-      this.#tail = new Tail(env, recorder, { bootstrap, topic, partitions })
+      this.#tail = new TailingConsumer(env, recorder, { bootstrap, topic, partitions })
     }
     this.#disaster = new Disaster({ env, recorder, options, opening, parts, moved })
     return this.#disaster
   }
 
   /** Runs the rounds. However they end, it then waits for the outcomes of in-flight records if the cluster still works. */
-  async #breakThings(parts: StageParts): Promise<ChaosEnd> {
-    const stage = new Stage(parts)
+  async #breakThings(parts: ScenarioStageParts): Promise<ChaosEnd> {
+    const stage = new ScenarioStage(parts)
     const { scenario, repeat } = this.#options
     if (scenario.stepwise !== true) parts.load = parts.driver.start(parts.driver.rate)
     let end: ChaosEnd = { how: 'complete' }
@@ -195,17 +195,17 @@ export class ChaosRun {
       for (; this.#rounds < repeat; this.#rounds++) {
         await scenario.run(stage, scenario.roundMs)
         await stage.mend()
-        await stage.whole()
+        await stage.waitForFullIsr()
       }
     } catch (error) {
       end = endOf(error)
     }
     await stage.settled()
-    if (end.how === 'interrupted' && parts.disaster?.isOpen !== true) {
+    if (end.how === 'interrupted' && parts.disaster?.isUnrestored !== true) {
       // Repair the cluster even after an interrupt, because the user still wants to know whether anything was lost.
-      const last = new Stage({ ...parts, stopping: new Stopping() })
+      const last = new ScenarioStage({ ...parts, stopping: new RunCancellation() })
       await last.mend()
-      await last.whole()
+      await last.waitForFullIsr()
     }
     if (parts.load !== undefined) await raceTimeout(realTime.timers, parts.load.stop(), SETTLE_MS_MAX)
     return end
@@ -214,7 +214,7 @@ export class ChaosRun {
 
 function endOf(error: unknown): ChaosEnd {
   const text = messageOfError(error)
-  if (error instanceof Stopped) return { how: 'interrupted', text }
+  if (error instanceof RunCancelled) return { how: 'interrupted', text }
   if (error instanceof NotRecovered || error instanceof PipelineStalled)
     return { how: 'not-recovered', text: sentence(text) }
   return { how: 'broken', text: sentence(text) }

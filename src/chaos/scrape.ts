@@ -16,7 +16,7 @@ export async function scrape(
       try {
         const call = { method: 'GET', path: '/metrics', timeoutMs: ANSWER_MS_MAX } as const
         const { status, body } = await callHttp(address, call)
-        return status === 200 ? [{ atMs: nowMs(), node, values: valuesIn(body) }] : []
+        return status === 200 ? [{ atMs: nowMs(), node, values: parseMetricTotals(body) }] : []
       } catch (error) {
         if (error instanceof NetError) return [] // the node was just killed or is overloaded
         throw error
@@ -27,7 +27,7 @@ export async function scrape(
 }
 
 /** Parses the Prometheus text format. Series with the same name are summed, and histogram buckets are skipped. */
-export function valuesIn(text: string): Record<string, number> {
+export function parseMetricTotals(text: string): Record<string, number> {
   const values: Record<string, number> = {}
   for (const line of text.split('\n')) {
     if (line === '' || line.startsWith('#')) continue

@@ -4,38 +4,38 @@
 import { messageOfError } from '../base/error-text.ts'
 import type { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
-import type { Driver, RunningLoad } from './clients/driver.ts'
-import type { Monitor } from './clients/monitor.ts'
+import type { LoadDriver, RunningLoad } from './clients/driver.ts'
+import type { MetadataMonitor } from './clients/monitor.ts'
 import type { Disaster } from './disaster/disaster.ts'
-import { breakages, type BreakageName, type MendName } from './breakages.ts'
+import { nodeFaults, type NodeFaultName, type RepairName } from './breakages.ts'
 import type { Expectation } from './expectations.ts'
-import type { Break, Journal } from './journal.ts'
+import type { InjectedFault, RunJournal } from './journal.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
 import type { LiveView, MetricSample } from './report-data.ts'
-import { enumerated } from './report/words.ts'
+import { joinWithAnd } from './report/words.ts'
 import type { Operator } from './scaling/operator.ts'
 import { scrape } from './scrape.ts'
-import type { Stopping } from './stopping.ts'
+import type { RunCancellation } from './stopping.ts'
 import type { ChaosCluster } from './subject.ts'
 
 /** Thrown when the cluster does not recover after its faults were repaired. */
 export class NotRecovered extends Error {}
 
-export interface StageParts {
+export interface ScenarioStageParts {
   /** A disaster replaces this field and the next three. */
   subject: ChaosCluster
-  monitor: Monitor
-  driver: Driver
+  monitor: MetadataMonitor
+  driver: LoadDriver
   /** The continuous load, or undefined if the scenario sends records itself. */
   load: RunningLoad | undefined
   /** All load drivers so far. The last one is active. */
-  readonly drivers: readonly Driver[]
-  readonly journal: Journal
+  readonly drivers: readonly LoadDriver[]
+  readonly journal: RunJournal
   readonly view: LiveView
   /** The seeded source of all random choices. */
   readonly chance: Prng
   readonly partitions: readonly number[]
-  readonly stopping: Stopping
+  readonly stopping: RunCancellation
   /** Set only for scenarios that back up the cluster. */
   disaster: Disaster | undefined
   /** Set for scenarios that scale their cluster. */
@@ -47,28 +47,28 @@ export interface StageParts {
   readonly believe: (node: number, partitions: readonly number[]) => Promise<() => Promise<void>>
 }
 
-const mended: Readonly<Record<MendName, string>> = {
+const mended: Readonly<Record<RepairName, string>> = {
   restart: 'restarted',
   resume: 'resumed',
   heal: 'reconnected',
   'free-disk': 'has free disk space again',
 }
 
-const WHOLE_MS_MAX = 60_000
+const RECOVERY_MS_MAX = 60_000
 /** How long after a fault its `during` metrics are scraped. */
 const DURING_MS = 700
 
-export class Stage {
+export class ScenarioStage {
   readonly chance: Prng
-  readonly #parts: StageParts
-  readonly #unlucky: readonly number[]
+  readonly #parts: ScenarioStageParts
+  readonly #corruptibleNodes: readonly number[]
   readonly #startedMs = nowMs()
-  readonly #looking = new Set<Promise<void>>()
+  readonly #backgroundTasks = new Set<Promise<void>>()
 
-  constructor(parts: StageParts) {
+  constructor(parts: ScenarioStageParts) {
     this.#parts = parts
     this.chance = parts.chance
-    this.#unlucky = this.shuffled().slice(0, this.ids.length - this.majority)
+    this.#corruptibleNodes = this.shuffled().slice(0, this.ids.length - this.majority)
   }
 
   get ids(): readonly number[] {
@@ -142,8 +142,8 @@ export class Stage {
   }
 
   /** The nodes whose files may be corrupted. They are a fixed minority, so that every record keeps an intact copy. */
-  get unlucky(): readonly number[] {
-    return this.#unlucky
+  get corruptibleNodes(): readonly number[] {
+    return this.#corruptibleNodes
   }
 
   /** All node ids in random order. */
@@ -152,7 +152,7 @@ export class Stage {
     return drawn.toSorted((a, b) => a.place - b.place).map(({ id }) => id)
   }
 
-  async break(how: BreakageName, ...nodes: readonly number[]): Promise<void> {
+  async break(how: NodeFaultName, ...nodes: readonly number[]): Promise<void> {
     const { subject, journal, view } = this.#parts
     this.#parts.stopping.check()
     // Stop timing earlier recoveries, because the new fault would distort them.
@@ -160,8 +160,8 @@ export class Stage {
     // Metrics of a replacement cluster cannot be compared with those of a destroyed one.
     const isCompared = how !== 'destroy'
     const before = await this.#samples(isCompared && nodes.length === 1)
-    const struck = nodes.map((node) => this.#struck(how, node, nodes))
-    const believers = breakages[how].deposed === true ? await this.#believers(struck) : []
+    const struck = nodes.map((node) => this.#faultEntry(how, node, nodes))
+    const believers = nodeFaults[how].deposed === true ? await this.#connectStaleClients(struck) : []
     await Promise.all(
       struck.map(async (one) => {
         one.fromMs = await subject.break(one.node, how)
@@ -170,7 +170,7 @@ export class Stage {
     )
     for (const insist of believers) this.#later(insist)
     journal.breaks.push(...struck)
-    view.note(`${nodesText(nodes)} ${breakages[how].text}`)
+    view.note(`${nodesText(nodes)} ${nodeFaults[how].text}`)
     const first = struck[0]
     if (first === undefined || !isCompared) return
     this.#keep(first, 'before', before)
@@ -181,17 +181,17 @@ export class Stage {
   }
 
   /** Connects clients that will keep treating these nodes as leaders. */
-  #believers(struck: readonly Break[]): Promise<(() => Promise<void>)[]> {
+  #connectStaleClients(struck: readonly InjectedFault[]): Promise<(() => Promise<void>)[]> {
     const led = struck.filter(({ orphans }) => orphans.length > 0)
     return Promise.all(led.map(({ node, orphans }) => this.#parts.believe(node, orphans)))
   }
 
-  #struck(how: BreakageName, node: number, together: readonly number[]): Break {
+  #faultEntry(how: NodeFaultName, node: number, together: readonly number[]): InjectedFault {
     const { journal, monitor, partitions } = this.#parts
     const away = new Set([...together, ...journal.open.map((open) => open.node)])
-    const goesOn = this.ids.length - away.size >= this.majority && breakages[how].down !== null
+    const goesOn = this.ids.length - away.size >= this.majority && nodeFaults[how].down !== null
     const orphans = goesOn ? partitions.filter((which) => monitor.leader(which) === node) : []
-    const { mend, down } = breakages[how]
+    const { mend, down } = nodeFaults[how]
     const isLasting = mend !== null || down !== null
     const fromMs = nowMs()
     return {
@@ -213,16 +213,16 @@ export class Stage {
     await Promise.all(open.map((one) => this.#mendOne(one)))
   }
 
-  /** Restarts a node without waiting, so that it can be killed during startup. If it exits by itself, `whole` reports that. */
-  launch(node: number): void {
+  /** Restarts a node without waiting, so that it can be killed during startup. If it exits by itself, `waitForFullIsr` reports that. */
+  restartInBackground(node: number): void {
     // Do not time this recovery, because the node may be killed again before it completes.
     for (const one of this.#parts.journal.open) if (one.node === node) one.isOver = true
     this.#later(() => this.mend(node))
   }
 
-  async #mendOne(one: Break): Promise<void> {
+  async #mendOne(one: InjectedFault): Promise<void> {
     const { subject, view } = this.#parts
-    const { mend } = breakages[one.how]
+    const { mend } = nodeFaults[one.how]
     if (mend === null) return
     one.toMs = nowMs()
     try {
@@ -240,7 +240,7 @@ export class Stage {
   }
 
   /** Waits until every node reports a leader and a full ISR for each partition. Throws `NotRecovered` after a minute. */
-  async whole(): Promise<void> {
+  async waitForFullIsr(): Promise<void> {
     const { monitor, partitions, stopping, journal } = this.#parts
     const missing = await monitor.whole({
       partitions,
@@ -248,7 +248,7 @@ export class Stage {
         const { broken } = this
         return this.ids.filter((id) => !broken.includes(id))
       },
-      timeoutMs: WHOLE_MS_MAX,
+      timeoutMs: RECOVERY_MS_MAX,
       signal: stopping.signal,
     })
     if (missing.length > 0) {
@@ -266,7 +266,7 @@ export class Stage {
 
   /** Waits for the stage's background tasks to finish. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#looking)
+    await Promise.allSettled(this.#backgroundTasks)
   }
 
   #whatIsWrong(missing: readonly string[]): string {
@@ -274,14 +274,14 @@ export class Stage {
       const last = this.#parts.subject.lastWords(id).trim().split('\n').at(-1) ?? ''
       return last === '' ? [] : `Last log line of node ${id}: ${last}`
     })
-    const seconds = WHOLE_MS_MAX / 1000
+    const seconds = RECOVERY_MS_MAX / 1000
     return [`After ${seconds} s not all replicas were in sync: ${missing.slice(0, 4).join('; ')}.`, ...said].join(' ')
   }
 
   #later(work: () => Promise<void>): void {
     const going = work()
-    this.#looking.add(going)
-    void going.catch(() => undefined).finally(() => this.#looking.delete(going))
+    this.#backgroundTasks.add(going)
+    void going.catch(() => undefined).finally(() => this.#backgroundTasks.delete(going))
   }
 
   /** Scrapes the metrics of all running nodes, or returns nothing unless `wanted`. */
@@ -291,11 +291,15 @@ export class Stage {
     return scrape(new Map([...http].filter(([id]) => running.includes(id))))
   }
 
-  #keep(of: Break, label: MetricSample['label'], samples: readonly Omit<MetricSample, 'fault' | 'label'>[]): void {
+  #keep(
+    of: InjectedFault,
+    label: MetricSample['label'],
+    samples: readonly Omit<MetricSample, 'fault' | 'label'>[],
+  ): void {
     this.#parts.journal.samples.push(...samples.map((sample) => ({ ...sample, label, of })))
   }
 }
 
 function nodesText(nodes: readonly number[]): string {
-  return `${nodes.length === 1 ? 'node' : 'nodes'} ${enumerated(nodes.map(String))}`
+  return `${nodes.length === 1 ? 'node' : 'nodes'} ${joinWithAnd(nodes.map(String))}`
 }

@@ -1,12 +1,12 @@
-// Cancellation of a run by the user. Everything that the run waits for then rejects with `Stopped`, so it proceeds to cleanup.
+// Cancellation of a run by the user. Everything that the run waits for then rejects with `RunCancelled`, so it proceeds to cleanup.
 
 import { sleepFor } from '../env/retry.ts'
 import { realTime } from './processes/process.ts'
 
-export class Stopped extends Error {}
+export class RunCancelled extends Error {}
 
-export class Stopping {
-  readonly #waiting = new Set<(error: Stopped) => void>()
+export class RunCancellation {
+  readonly #waiting = new Set<(error: RunCancelled) => void>()
   readonly #stop = new AbortController()
   readonly signal: AbortSignal = this.#stop.signal
   #reason: string | undefined
@@ -16,14 +16,14 @@ export class Stopping {
     return this.#reason
   }
 
-  ask(reason: string): void {
+  cancel(reason: string): void {
     this.#reason ??= reason
     this.#stop.abort()
-    for (const fail of this.#waiting) fail(new Stopped(this.#reason))
+    for (const fail of this.#waiting) fail(new RunCancelled(this.#reason))
   }
 
   check(): void {
-    if (this.#reason !== undefined) throw new Stopped(this.#reason)
+    if (this.#reason !== undefined) throw new RunCancelled(this.#reason)
   }
 
   async before<T>(work: Promise<T>): Promise<T> {

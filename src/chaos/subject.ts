@@ -2,7 +2,7 @@
 
 import { hostPort } from '../base/hosts.ts'
 import type { NetAddress } from '../env/network.ts'
-import type { BreakageName, MendName } from './breakages.ts'
+import type { NodeFaultName, RepairName } from './breakages.ts'
 
 export interface ChaosCluster {
   /** The node ids in ascending order. */
@@ -16,9 +16,9 @@ export interface ChaosCluster {
   /** The nodes that are expected to respond now. */
   readonly running: readonly number[]
   /** Injects a fault and returns the approximate time at which it took effect. Throws if it cannot be injected. */
-  break(node: number, how: BreakageName): Promise<number>
+  break(node: number, how: NodeFaultName): Promise<number>
   /** Repairs a fault and resolves when the node responds. Throws if it does not respond within a minute. */
-  mend(node: number, how: MendName): Promise<void>
+  mend(node: number, how: RepairName): Promise<void>
   /** The node's last log output, or '' if it is unavailable. */
   lastWords(node: number): string
   close(): Promise<void>

@@ -5,21 +5,21 @@ import { Cluster } from '../client/cluster.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import { Consumer } from '../client/consumer/consumer.ts'
 import { addressesOf } from './clients/addresses.ts'
-import type { TopicAt } from './clients/whole-log.ts'
+import type { TopicLocation } from './clients/whole-log.ts'
 import type { Recorder } from './history/recorder.ts'
 import { crcOf, tokenOf } from './history/tokens.ts'
 
 const NAME = 'tail'
 const POLL_MS = 500
 
-export class Tail {
+export class TailingConsumer {
   readonly #cluster: Cluster
   readonly #consumer: Consumer
   readonly #recorder: Recorder
   readonly #reading: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, recorder: Recorder, { bootstrap, topic, partitions }: TopicAt) {
+  constructor(env: ClientEnv, recorder: Recorder, { bootstrap, topic, partitions }: TopicLocation) {
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap), clientId: NAME })
     this.#consumer = new Consumer(this.#cluster)
     this.#recorder = recorder

@@ -1,9 +1,9 @@
 // Computes a run's time series: acknowledgements and failures per time slice, and each node's leader count.
 
 import type { Delivery } from './clients/driver.ts'
-import type { Seen } from './clients/monitor.ts'
-import { breakages } from './breakages.ts'
-import type { Break } from './journal.ts'
+import type { LeaderObservation } from './clients/monitor.ts'
+import { nodeFaults } from './breakages.ts'
+import type { InjectedFault } from './journal.ts'
 import { latencyOf } from './phases.ts'
 import type { LeaderSpan, Timeline } from './report-data.ts'
 
@@ -34,8 +34,8 @@ export function timelineOf(deliveries: readonly Delivery[], startedMs: number, d
  * or stopped node leads nothing from that moment.
  */
 export function leaderSpans(
-  log: readonly Seen[],
-  breaks: readonly Break[],
+  log: readonly LeaderObservation[],
+  breaks: readonly InjectedFault[],
   times: { readonly startedMs: number; readonly endedMs: number },
 ): LeaderSpan[] {
   const leaders = new Map<number, { epoch: number; leader: number }>()
@@ -56,7 +56,7 @@ export function leaderSpans(
     if (toMs > fromMs) spans.push({ node, fromMs: at(fromMs), toMs: at(toMs), partitions })
   }
   const deaths = breaks
-    .filter(({ how }) => ['killed', 'stopped'].includes(breakages[how].down ?? ''))
+    .filter(({ how }) => ['killed', 'stopped'].includes(nodeFaults[how].down ?? ''))
     .map(({ node, fromMs }) => ({ atMs: fromMs, died: node }))
   for (const event of [...log, ...deaths].toSorted((a, b) => a.atMs - b.atMs)) {
     if ('died' in event) {

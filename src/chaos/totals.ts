@@ -2,13 +2,13 @@
 
 import type { Anomaly } from './history/anomaly.ts'
 import type { History } from './history/history.ts'
-import type { WholePartition } from './clients/whole-log.ts'
+import type { PartitionContents } from './clients/whole-log.ts'
 import type { Totals } from './report-data.ts'
 
 /** `whole` is undefined if the log could not be read, so losses are unknown. `forgone` holds the permitted losses (see `Owed`). */
 export function totalsOf(
   history: History,
-  whole: readonly WholePartition[] | undefined,
+  whole: readonly PartitionContents[] | undefined,
   anomalies: readonly Anomaly[],
   forgone: ReadonlySet<string> = new Set(),
 ): Totals {

@@ -1,9 +1,9 @@
 // Parses the command-line options that describe ACLs: the resource, and the operations that are allowed or denied.
 
-import { type AclBinding, PatternType, Permission, ACL_OPERATIONS, WILDCARD } from '../security/acl-binding.ts'
-import { AclResource, CLUSTER_NAME } from '../security/rights.ts'
-import { whyUnmatchable } from '../security/unmatchable-acl.ts'
-import { usage } from '../base/failure.ts'
+import { type AclBinding, PatternType, Permission, ACL_OPERATIONS, ACL_WILDCARD } from '../security/acl-binding.ts'
+import { AclResource, CLUSTER_RESOURCE_NAME } from '../security/rights.ts'
+import { unmatchableAclProblem } from '../security/unmatchable-acl.ts'
+import { usageError } from '../base/failure.ts'
 
 export interface ResourceOptions {
   readonly topic?: string
@@ -23,22 +23,22 @@ export const principalOf = (user: string): string => `User:${user}`
 type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
 
 /** Returns undefined if the options name no resource. */
-export function patternOf(given: ResourceOptions): Pattern | undefined {
-  const [one, another] = patternsOf(given)
-  if (another !== undefined) throw usage('an ACL applies to one resource; give only one')
+export function resourcePatternOf(given: ResourceOptions): Pattern | undefined {
+  const [one, another] = resourcePatternsOf(given)
+  if (another !== undefined) throw usageError('an ACL applies to one resource; give only one')
   return one
 }
 
 /** Returns one pattern for each resource that the options name. */
-export function patternsOf(given: ResourceOptions): readonly Pattern[] {
+export function resourcePatternsOf(given: ResourceOptions): readonly Pattern[] {
   const named = [
     { resourceType: AclResource.topic, name: given.topic },
     { resourceType: AclResource.group, name: given.group },
     { resourceType: AclResource.transactionalId, name: given.transactionalId },
-    { resourceType: AclResource.cluster, name: given.cluster === true ? CLUSTER_NAME : undefined },
+    { resourceType: AclResource.cluster, name: given.cluster === true ? CLUSTER_RESOURCE_NAME : undefined },
   ].flatMap(({ resourceType, name }) => (name === undefined ? [] : [{ resourceType, name }]))
   if (given.prefix === true && (named.length === 0 || given.cluster === true)) {
-    throw usage('--prefix needs --topic, --group or --transactional-id, and cannot be used with --cluster')
+    throw usageError('--prefix needs --topic, --group or --transactional-id, and cannot be used with --cluster')
   }
   const patternType = given.prefix === true ? PatternType.prefixed : PatternType.literal
   return named.map(({ resourceType, name }) => ({ resourceType, resourceName: name, patternType }))
@@ -54,13 +54,13 @@ export function permissionsOf({ allow, deny }: PermissionOptions): Pick<AclBindi
 export function checkNewAcls(acls: readonly AclBinding[], say: (text: string) => void): void {
   const warnings = new Set<string>()
   for (const acl of acls) {
-    const unmatchable = whyUnmatchable(acl)
-    if (unmatchable !== undefined) throw usage(unmatchable)
+    const unmatchable = unmatchableAclProblem(acl)
+    if (unmatchable !== undefined) throw usageError(unmatchable)
     const { principal, resourceName: name, patternType } = acl
     if (principal.startsWith(principalOf('User:'))) {
       warnings.add(`the principal is ${principal}; give a user name without User:`)
     }
-    if (name.includes(WILDCARD) && (name !== WILDCARD || patternType === PatternType.prefixed)) {
+    if (name.includes(ACL_WILDCARD) && (name !== ACL_WILDCARD || patternType === PatternType.prefixed)) {
       warnings.add(`* in ${name} is not a wildcard; use --prefix with a name without *`)
     }
   }
@@ -73,5 +73,5 @@ function operationOf(word: string, place: string): number {
   const found = Object.entries(ACL_OPERATIONS).find(([name]) => plain(name) === plain(word))
   if (found !== undefined) return found[1]
   const known = Object.keys(ACL_OPERATIONS).join(', ')
-  throw usage(`${place}: unknown operation "${word}"; valid operations are ${known}`)
+  throw usageError(`${place}: unknown operation "${word}"; valid operations are ${known}`)
 }

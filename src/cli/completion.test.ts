@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { commands } from './commands.ts'
-import { completions, type NamesOf, SCRIPTS } from './completion.ts'
+import { completions, type CompletionNameLookup, COMPLETION_SCRIPTS } from './completion.ts'
 
-const namesOf: NamesOf = (kind) => Promise.resolve([`${kind}-1`, `${kind}-2`])
+const namesOf: CompletionNameLookup = (kind) => Promise.resolve([`${kind}-1`, `${kind}-2`])
 const complete = async (line: string): Promise<string> =>
   (await completions(line.split(' '), commands, namesOf)).join(' ')
 
@@ -37,7 +37,7 @@ test('completes commands, options, choices and names', async () => {
 
 test('the bash script passes on the typed words and uses the returned completions', () => {
   const script = `chronik() { printf '%s\\n' "$#" "\${@:4}" 'a b'; }
-${SCRIPTS.bash}
+${COMPLETION_SCRIPTS.bash}
 COMP_WORDS=(chronik topic ''); COMP_CWORD=2; _chronik; printf '%s|' "\${COMPREPLY[@]}"`
   const { stdout, stderr, error } = spawnSync('bash', ['-c', script], { encoding: 'utf8' })
   assert.equal(error, undefined)

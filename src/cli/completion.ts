@@ -4,7 +4,10 @@ import type { Command, Option } from 'commander'
 import type { CommandEntry } from './commands.ts'
 
 /** Looks up topic or group names in the cluster, or the user's profile names. Returns none if the cluster does not respond quickly. */
-export type NamesOf = (kind: 'topic' | 'group' | 'profile', words: readonly string[]) => Promise<readonly string[]>
+export type CompletionNameLookup = (
+  kind: 'topic' | 'group' | 'profile',
+  words: readonly string[],
+) => Promise<readonly string[]>
 
 /**
  * Returns the completions of the last of `words`, which are the arguments after the program name. The last word may be empty. Returns
@@ -13,7 +16,7 @@ export type NamesOf = (kind: 'topic' | 'group' | 'profile', words: readonly stri
 export async function completions(
   words: readonly string[],
   table: readonly CommandEntry[],
-  namesOf: NamesOf,
+  namesOf: CompletionNameLookup,
 ): Promise<readonly string[]> {
   const typed = words.at(-1) ?? ''
   const candidates = await candidatesFor(words.slice(0, -1), typed, table, namesOf)
@@ -24,7 +27,7 @@ async function candidatesFor(
   before: readonly string[],
   typed: string,
   table: readonly CommandEntry[],
-  namesOf: NamesOf,
+  namesOf: CompletionNameLookup,
 ): Promise<readonly string[]> {
   const [name, ...rest] = before
   if (name === undefined) return ['help', ...table.map((entry) => entry.name)]
@@ -50,7 +53,7 @@ async function candidatesFor(
   return place.name() === 'group' ? namesOf('group', before) : (place.argChoices ?? [])
 }
 
-interface Followed {
+interface TypedCommandLine {
   readonly command: Command
   /** The number of positional arguments typed so far. */
   readonly given: number
@@ -58,7 +61,7 @@ interface Followed {
   readonly open: Option | undefined
 }
 
-function follow(command: Command, words: readonly string[]): Followed {
+function follow(command: Command, words: readonly string[]): TypedCommandLine {
   let at = command
   let given = 0
   let open: Option | undefined
@@ -80,7 +83,7 @@ function follow(command: Command, words: readonly string[]): Followed {
 }
 
 /** The completion scripts that the shells source at startup. */
-export const SCRIPTS = {
+export const COMPLETION_SCRIPTS = {
   bash: `_chronik() {
   local IFS=$'\\n'
   COMPREPLY=($(chronik completion words -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))

@@ -4,7 +4,7 @@ import type { ClientEnv } from '../client/client-env.ts'
 import type { JobSpec, RunningJob } from '../env/node/run-job.ts'
 import type { SecretReader } from './options/secret.ts'
 
-export interface DataWorld {
+export interface CliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly env: ClientEnv
   /** Resolves a user-supplied path against the working directory. */

@@ -1,7 +1,7 @@
 // The option names of Kafka's own tools, accepted beside Chronik's.
 
 import { type Command, Option } from 'commander'
-import { usage } from '../base/failure.ts'
+import { usageError } from '../base/failure.ts'
 
 class Alias extends Option {
   readonly #attribute: string
@@ -18,12 +18,12 @@ class Alias extends Option {
 }
 
 /** Another spelling of the option whose value is stored as `attribute`. That option's help should mention it. */
-export const alias = (flags: string, attribute: string): Option => new Alias(flags, attribute)
+export const optionAlias = (flags: string, attribute: string): Option => new Alias(flags, attribute)
 
-export const bootstrapServer = (): Option => alias('--bootstrap-server <host:port>', 'bootstrap')
+export const bootstrapServerAlias = (): Option => optionAlias('--bootstrap-server <host:port>', 'bootstrap')
 
 /** Adds the first argument, a name that may also be given as `--topic NAME` or `--group NAME`. */
-export function withTarget(
+export function addTopicOrGroupArgument(
   command: Command,
   noun: 'topic' | 'group',
   { many = false, note = '' }: { readonly many?: boolean; readonly note?: string } = {},
@@ -36,9 +36,9 @@ export function withTarget(
       const names: readonly string[] = command.getOptionValue(noun) ?? []
       const operands = [...names, ...command.args]
       const places = command.registeredArguments
-      if (operands.length === 0) throw usage(`missing the name of the ${noun}`)
+      if (operands.length === 0) throw usageError(`missing the name of the ${noun}`)
       if (!many && operands.length > places.length) {
-        throw usage(`give one ${noun}, either as an argument or with --${noun}`)
+        throw usageError(`give one ${noun}, either as an argument or with --${noun}`)
       }
       command.processedArgs = many ? [operands] : places.map((_, i) => operands[i])
     })

@@ -4,10 +4,10 @@ import { Failure } from '../base/failure.ts'
 import { parseAddress } from '../base/given-values.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { NetError, type NetListener } from '../env/network.ts'
-import type { BackupWorld } from './backup/backup-options.ts'
+import type { BackupCliContext } from './backup/backup-options.ts'
 
 export async function serveMetrics(
-  world: BackupWorld,
+  world: BackupCliContext,
   given: { readonly metrics?: string },
   metrics: Metrics,
 ): Promise<NetListener | undefined> {

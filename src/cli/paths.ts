@@ -12,7 +12,7 @@ export function absolutePath(path: string, world: { readonly workingDirectory: s
 }
 
 /** Shortens a path for display: it is made relative if it is under the working directory. */
-export function shownPath(path: string, world: { readonly workingDirectory: string }): string {
+export function displayPath(path: string, world: { readonly workingDirectory: string }): string {
   const below = `${world.workingDirectory}/`
   if (!path.startsWith(below)) return path
   const rest = path.slice(below.length)

@@ -3,9 +3,9 @@
 import { Command, CommanderError } from 'commander'
 import { stackOfError } from '../base/error-text.ts'
 import { commands, type CommandEntry } from './commands.ts'
-import { terminalText } from './terminal/terminal-text.ts'
+import { sanitizeForTerminal } from './terminal/terminal-text.ts'
 import { Failure } from '../base/failure.ts'
-import { nearest } from '../base/nearest.ts'
+import { nearestName } from '../base/nearest.ts'
 import { withoutSecrets } from '../base/redaction.ts'
 import { VERSION } from '../base/version.ts'
 
@@ -48,7 +48,7 @@ export async function programFor(args: readonly string[], table: readonly Comman
   }
   program.action(() => {
     if (wanted === undefined) return program.help({ error: true })
-    const near = nearest(
+    const near = nearestName(
       wanted,
       table.map(({ name }) => name),
     )
@@ -57,7 +57,9 @@ export async function programFor(args: readonly string[], table: readonly Comman
   })
   program.argument('[command]').allowExcessArguments()
   for (const command of [program, ...descendants(program)]) {
-    command.exitOverride().configureOutput({ outputError: (text, write) => write(terminalText(withoutValues(text))) })
+    command
+      .exitOverride()
+      .configureOutput({ outputError: (text, write) => write(sanitizeForTerminal(withoutValues(text))) })
   }
   return program
 }
@@ -79,10 +81,10 @@ function report(error: unknown): 0 | 1 | 2 {
     return error.exitCode === 0 ? 0 : 2
   }
   if (error instanceof Failure) {
-    process.stderr.write(`chronik: ${terminalText(error.message)}\n`)
+    process.stderr.write(`chronik: ${sanitizeForTerminal(error.message)}\n`)
     return error.exitCode
   }
   const text = stackOfError(error)
-  process.stderr.write(`chronik: unexpected failure, please report it\n${terminalText(text)}\n`)
+  process.stderr.write(`chronik: unexpected failure, please report it\n${sanitizeForTerminal(text)}\n`)
   return 1
 }

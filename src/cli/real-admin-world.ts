@@ -2,10 +2,10 @@
 
 import { callHttp } from '../env/node/http-client.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
-import type { AdminWorld } from './connect/admin-client.ts'
-import type { DataWorld } from './data-world.ts'
-import { realDataWorld } from './real-data-world.ts'
+import type { AdminCliContext } from './connect/admin-client.ts'
+import type { CliContext } from './data-world.ts'
+import { realCliContext } from './real-data-world.ts'
 
-export function realAdminWorld(): AdminWorld & DataWorld {
-  return { ...realDataWorld(), workingDirectory: process.cwd(), readSecret: readSecretFile, callHttp }
+export function realAdminCliContext(): AdminCliContext & CliContext {
+  return { ...realCliContext(), workingDirectory: process.cwd(), readSecret: readSecretFile, callHttp }
 }

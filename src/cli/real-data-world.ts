@@ -12,15 +12,15 @@ import { readSmallFile } from '../env/small-file.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
 import { terminalAsk } from './terminal/ask.ts'
 import { terminalAskSecret } from './terminal/ask-secret.ts'
-import type { DataWorld, Output } from './data-world.ts'
-import { usage } from '../base/failure.ts'
+import type { CliContext, Output } from './data-world.ts'
+import { usageError } from '../base/failure.ts'
 import { absolutePath } from './paths.ts'
 import { withTerminalText } from './terminal/terminal-text.ts'
 
-export function realDataWorld(): DataWorld {
+export function realCliContext(): CliContext {
   const input = new StandardInput()
   const absolute = (path: string): string => absolutePath(path, { workingDirectory: process.cwd() })
-  return withTerminalText<DataWorld>({
+  return withTerminalText<CliContext>({
     environment: process.env,
     env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     absolute,
@@ -29,7 +29,7 @@ export function realDataWorld(): DataWorld {
         return await readSmallFile(absolute(path), new NodeDisk())
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
-        throw usage(error.code === 'ENOENT' ? `there is no file ${path}` : error.message)
+        throw usageError(error.code === 'ENOENT' ? `there is no file ${path}` : error.message)
       }
     },
     writeSecret: placePrivateFile,

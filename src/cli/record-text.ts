@@ -10,8 +10,8 @@ import { localClock } from '../env/node/dates.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import { Failure } from '../base/failure.ts'
 import type { DecodedParts, RecordPart } from '../schemas/records/decoder.ts'
-import type { PartFormats, PrimitiveParts } from '../schemas/records/primitives.ts'
-import { textFrom } from './text-encoding.ts'
+import type { KeyValueFormats, DecodedPrimitiveParts } from '../schemas/records/primitives.ts'
+import { decodeValidUtf8 } from './text-encoding.ts'
 
 /** The defaults for every record, which a JSON record can override. */
 export interface RecordDefaults {
@@ -20,7 +20,7 @@ export interface RecordDefaults {
   readonly headers: readonly RecordHeader[]
   /** The parts that a schema will encode. Until then they are JSON text. */
   readonly encoder?: { readonly parts: readonly RecordPart[] }
-  readonly formats?: PartFormats
+  readonly formats?: KeyValueFormats
 }
 
 export interface InputRecord extends ProducerRecord {
@@ -32,20 +32,20 @@ export interface InputRecord extends ProducerRecord {
 export interface PrintedRecord extends ConsumedRecord {
   readonly decoded?: DecodedParts
   /** The results of --key-format and --value-format. A part decoded this way has been replaced by its text. */
-  readonly primitives?: PrimitiveParts
+  readonly primitives?: DecodedPrimitiveParts
 }
 
-export function withLine(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
+export function withLineNumber(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
   return format.encoder === undefined ? record : { ...record, line }
 }
 
 /** Encodes the text key and value of a line or row with --key-format and --value-format. Throws `Failure`. */
-export function withFormats(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
-  if (format.formats === undefined) return withLine(record, line, format)
+export function applyPrimitiveFormats(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
+  if (format.formats === undefined) return withLineNumber(record, line, format)
   const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
   const key = inFormat(record.key, 'key', format.formats.key, wrong)
   const value = inFormat(record.value, 'value', format.formats.value, wrong)
-  return withLine({ ...record, key, value }, line, format)
+  return withLineNumber({ ...record, key, value }, line, format)
 }
 
 function inFormat(
@@ -308,7 +308,7 @@ function toJson(record: ConsumedRecord): Record<string, unknown> {
 
 function contentTo(name: 'key' | 'value', bytes: Uint8Array | null): Record<string, unknown> {
   if (bytes === null) return { [name]: null }
-  const text = textFrom(bytes)
+  const text = decodeValidUtf8(bytes)
   if (text !== undefined) return { [name]: text }
   return { [`${name}Base64`]: Buffer.from(bytes).toString('base64') }
 }
@@ -319,7 +319,7 @@ function contentTo(name: 'key' | 'value', bytes: Uint8Array | null): Record<stri
  */
 function headersTo(headers: readonly RecordHeader[]): Record<string, unknown> {
   if (headers.length === 0) return {}
-  const isText = headers.every(({ value }) => value === null || textFrom(value) !== undefined)
+  const isText = headers.every(({ value }) => value === null || decodeValidUtf8(value) !== undefined)
   const decode = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
   const encode = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const pairs = headers.map(({ key, value }): [string, string | null] => [

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { notText, TextConverter, textFrom, textOfFile } from './text-encoding.ts'
+import { invalidTextMessage, TextConverter, decodeValidUtf8, textOfFile } from './text-encoding.ts'
 
 /** Converts the chunks to UTF-8. Invalid input becomes a byte that never occurs in UTF-8. */
 function convert(chunks: readonly Uint8Array[], encoding?: string): Buffer {
@@ -36,7 +36,7 @@ test('text decodes the same from every supported encoding', () => {
     fc.property(text, fc.array(fc.nat(), { maxLength: 5 }), (original, places) => {
       for (const [way, save] of Object.entries(savedAs)) {
         const got = convert(cutAt(save(original), places))
-        assert.equal(textFrom(got), original, way)
+        assert.equal(decodeValidUtf8(got), original, way)
       }
     }),
   )
@@ -44,12 +44,12 @@ test('text decodes the same from every supported encoding', () => {
 
 test('a single-byte encoding must be named explicitly', () => {
   const latin1 = Buffer.from('Café crème', 'latin1')
-  assert.equal(textFrom(convert([latin1])), undefined)
-  assert.match(notText(latin1, 'UTF-8'), /intended text is "Café crème", add --encoding windows-1252/)
-  assert.equal(textFrom(convert([latin1], 'latin1')), 'Café crème')
-  assert.equal(textFrom(convert([Buffer.of(0x80)], 'windows-1252')), '€')
+  assert.equal(decodeValidUtf8(convert([latin1])), undefined)
+  assert.match(invalidTextMessage(latin1, 'UTF-8'), /intended text is "Café crème", add --encoding windows-1252/)
+  assert.equal(decodeValidUtf8(convert([latin1], 'latin1')), 'Café crème')
+  assert.equal(decodeValidUtf8(convert([Buffer.of(0x80)], 'windows-1252')), '€')
   // A byte order mark overrides the encoding that the user named.
-  assert.equal(textFrom(convert([Buffer.from('\uFEFFé')], 'latin1')), 'é')
+  assert.equal(decodeValidUtf8(convert([Buffer.from('\uFEFFé')], 'latin1')), 'é')
   assert.throws(() => new TextConverter('klingon'), /--encoding: unknown encoding klingon/)
 })
 
@@ -61,13 +61,13 @@ test('text that is truncated in the middle of a character is invalid', () => {
     [Buffer.of(0x41, 0x83), 'shift_jis'],
     [Buffer.of(0x41, 0xc3), undefined],
   ] as const) {
-    assert.equal(textFrom(convert([bytes], encoding)), undefined)
+    assert.equal(decodeValidUtf8(convert([bytes], encoding)), undefined)
   }
 })
 
 test('short input is emitted at once, or when it ends', () => {
   const converter = new TextConverter()
-  assert.equal(textFrom(converter.push(Buffer.from('{}\n'))), '{}\n')
+  assert.equal(decodeValidUtf8(converter.push(Buffer.from('{}\n'))), '{}\n')
   for (const bytes of [[], [0x61], [0xef], [0xef, 0xbb]]) {
     assert.deepEqual([...convert([Buffer.from(bytes)])], bytes)
   }

@@ -3,16 +3,16 @@
 
 import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
-import { usage } from '../base/failure.ts'
+import { usageError } from '../base/failure.ts'
 
 /** Marks invalid input in the output. This byte never occurs in UTF-8. */
-const NO_CHARACTER = Uint8Array.of(0xff)
+const INVALID_MARKER = Uint8Array.of(0xff)
 const NO_BYTES = new Uint8Array(0)
 
 interface Decoder {
   /** The encoding's name in the WHATWG Encoding Standard. */
   readonly encoding: string
-  /** Returns UTF-8, with `NO_CHARACTER` in place of invalid input. */
+  /** Returns UTF-8, with `INVALID_MARKER` in place of invalid input. */
   push(chunk: Uint8Array): Uint8Array
   end(): Uint8Array
 }
@@ -63,7 +63,7 @@ export class TextConverter {
 }
 
 /** Streams `input` through the converter. */
-export async function* converted(
+export async function* convertToUtf8(
   input: AsyncIterable<Uint8Array>,
   converter: TextConverter,
 ): AsyncGenerator<Uint8Array> {
@@ -72,31 +72,31 @@ export async function* converted(
 }
 
 /** Decodes UTF-8, or returns undefined if it is invalid. A byte order mark is kept. */
-export function textFrom(bytes: Uint8Array): string | undefined {
+export function decodeValidUtf8(bytes: Uint8Array): string | undefined {
   if (!isUtf8(bytes)) return undefined
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
 }
 
 /** Decodes a whole file, removes its byte order mark and normalizes line endings. Returns undefined if it is not valid text. */
-export function wholeTextOf(bytes: Uint8Array): string | undefined {
-  return textFrom(savedAsUtf8(bytes, new TextConverter()))?.replaceAll(/\r\n?/g, '\n')
+export function tryDecodeTextFile(bytes: Uint8Array): string | undefined {
+  return decodeValidUtf8(savedAsUtf8(bytes, new TextConverter()))?.replaceAll(/\r\n?/g, '\n')
 }
 
-/** Like `wholeTextOf`, but throws a usage error that names the first invalid line. */
+/** Like `tryDecodeTextFile`, but throws a usage error that names the first invalid line. */
 export function textOfFile(bytes: Uint8Array, path: string): string {
-  const text = wholeTextOf(bytes)
+  const text = tryDecodeTextFile(bytes)
   if (text !== undefined) return text
   const converter = new TextConverter()
   const lines = savedAsUtf8(bytes, converter).toString('latin1').split('\n')
-  const at = lines.findIndex((line) => textFrom(Buffer.from(line, 'latin1')) === undefined)
-  throw usage(`${path}:${at + 1}: this is not ${converter.encoding} text; save the file as UTF-8`)
+  const at = lines.findIndex((line) => decodeValidUtf8(Buffer.from(line, 'latin1')) === undefined)
+  throw usageError(`${path}:${at + 1}: this is not ${converter.encoding} text; save the file as UTF-8`)
 }
 
 const savedAsUtf8 = (bytes: Uint8Array, converter: TextConverter): Buffer =>
   Buffer.concat([converter.push(bytes), converter.end()])
 
-/** Returns the error message, with advice, for `bytes` that `textFrom` could not decode. */
-export function notText(bytes: Uint8Array, encoding: string): string {
+/** Returns the error message, with advice, for `bytes` that `decodeValidUtf8` could not decode. */
+export function invalidTextMessage(bytes: Uint8Array, encoding: string): string {
   if (encoding !== 'UTF-8') return `this is not ${encoding}, the encoding that the input appears to use`
   const guess = new TextDecoder('windows-1252').decode(bytes)
   const [cell = ''] = /[^"{}:,;\t]{0,20}[^\0-\x7f][^"{}:,;\t]{0,20}/.exec(guess) ?? []
@@ -114,7 +114,7 @@ function decoderOf(label: string): Decoder | undefined {
     decoder = new TextDecoder(label)
   } catch {
     // The RangeError carries no further information.
-    throw usage(
+    throw usageError(
       `--encoding: unknown encoding ${label}; supported are utf-8, utf-16le, windows-1252, iso-8859-2, shift_jis and others`,
     )
   }
@@ -154,7 +154,7 @@ class Utf16 implements Decoder {
   }
 
   end(): Uint8Array {
-    return this.#rest.length === 0 ? NO_BYTES : NO_CHARACTER
+    return this.#rest.length === 0 ? NO_BYTES : INVALID_MARKER
   }
 }
 
@@ -175,6 +175,6 @@ function encodingOf(head: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' | undef
 
 function encode(text: string, noCharacter: RegExp): Uint8Array {
   if (!noCharacter.test(text)) return Buffer.from(text)
-  const parts = text.split(noCharacter).flatMap((part) => [NO_CHARACTER, Buffer.from(part)])
+  const parts = text.split(noCharacter).flatMap((part) => [INVALID_MARKER, Buffer.from(part)])
   return Buffer.concat(parts.slice(1))
 }

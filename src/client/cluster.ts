@@ -6,14 +6,14 @@ import type { NetAddress } from '../env/network.ts'
 import { raceTimeout } from '../env/retry.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import type { ResponseOf } from '../protocol/message.ts'
-import { Incarnations } from './incarnations.ts'
+import { TopicIncarnations } from './incarnations.ts'
 import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
-import { BrokerConnection, CONNECTION_DEFAULTS, format, type ConnectionOptions } from './connection.ts'
+import { BrokerConnection, CONNECTION_DEFAULTS, formatBrokerAddress, type ConnectionOptions } from './connection.ts'
 
 /** After a node is silent for this long, the client also tries other nodes. A silent leader is replaced in about a second. */
-export const SILENT_MS = 1_000
-const ASKED_BESIDE_MAX = 2
+export const NODE_SILENCE_MS = 1_000
+const HEDGED_REQUESTS_MAX = 2
 
 export interface BootstrapOptions extends ConnectionOptions {
   readonly bootstrap: readonly NetAddress[]
@@ -74,7 +74,7 @@ export class Cluster {
   readonly #topics = new Map<string, TopicInfo>()
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #established = new Set<BrokerConnection>()
-  readonly #incarnations = new Incarnations()
+  readonly #incarnations = new TopicIncarnations()
   readonly #refreshes = new Map<string, Promise<ClusterInfo>>()
   #nextLane = 1
   #controllerId = -1
@@ -144,7 +144,7 @@ export class Cluster {
   /** Returns the lane's connection to the node, and opens it if necessary. Throws RequestError, ClientError `closed`. */
   async connectionTo(node: NetAddress, lane: RequestLane = 'main'): Promise<BrokerConnection> {
     if (this.#closed) throw new ClientError('closed', 'the client is closed')
-    const key = `${lane} ${format(node)}`
+    const key = `${lane} ${formatBrokerAddress(node)}`
     const existing = this.#connections.get(key)
     if (existing !== undefined) return existing
     const opening = this.#open(node, key)
@@ -160,12 +160,12 @@ export class Cluster {
     const { bootstrap } = this.#options
     const others = this.#shuffled()
     for (const address of homeFirst ? [...bootstrap, ...others] : [...others, ...bootstrap]) {
-      if (tried.has(format(address))) continue
-      tried.add(format(address))
+      if (tried.has(formatBrokerAddress(address))) continue
+      tried.add(formatBrokerAddress(address))
       const opening = this.connectionTo(address)
       try {
-        const connection = await raceTimeout(this.env.timers, opening, SILENT_MS)
-        if (connection !== undefined && connection.silentMs < SILENT_MS) return connection
+        const connection = await raceTimeout(this.env.timers, opening, NODE_SILENCE_MS)
+        if (connection !== undefined && connection.silentMs < NODE_SILENCE_MS) return connection
         silent.push(opening)
         // Handle a failure that comes after the caller has stopped waiting.
         opening.catch((error: unknown) => (failure = error))
@@ -193,7 +193,10 @@ export class Cluster {
   /** Whether a response from the node is arriving on any lane. If so, the node may be slow, but it is not frozen or partitioned. */
   isReceivingFrom(node: NetAddress): boolean {
     return [...this.#established].some(
-      (one) => one.isReceiving && one.silentMs < SILENT_MS && format(one.address) === format(node),
+      (one) =>
+        one.isReceiving &&
+        one.silentMs < NODE_SILENCE_MS &&
+        formatBrokerAddress(one.address) === formatBrokerAddress(node),
     )
   }
 
@@ -244,7 +247,7 @@ export class Cluster {
 
   /** Clears an unreachable node's roles as leader and controller from the cache, so that the next use refreshes the metadata. */
   #unreachable(address: NetAddress): void {
-    const node = [...this.#nodes.values()].find((one) => format(one) === format(address))
+    const node = [...this.#nodes.values()].find((one) => formatBrokerAddress(one) === formatBrokerAddress(address))
     if (node === undefined) return
     if (this.#controllerId === node.id) this.#controllerId = -1
     for (const [name, topic] of this.#topics) {
@@ -272,29 +275,32 @@ export class Cluster {
     options: { readonly autoCreate?: boolean; readonly homeFirst?: boolean },
   ): Promise<ClusterInfo> {
     const names = topics === 'all' ? null : topics.map((name) => ({ name }))
-    const answer = await this.#askSomebody(options.homeFirst, (connection) =>
+    const answer = await this.#hedgedRequest(options.homeFirst, (connection) =>
       connection.request(metadata, () => ({ topics: names, allowAutoTopicCreation: options.autoCreate === true })),
     )
     throwIfError(answer.errorCode, 'metadata')
-    return this.#take(answer, topics)
+    return this.#applyMetadata(answer, topics)
   }
 
   /** Sends a hedged request: if a node stays silent, another node is asked too, because the first may be frozen or partitioned. */
-  async #askSomebody<T>(homeFirst: boolean | undefined, ask: (connection: BrokerConnection) => Promise<T>): Promise<T> {
+  async #hedgedRequest<T>(
+    homeFirst: boolean | undefined,
+    ask: (connection: BrokerConnection) => Promise<T>,
+  ): Promise<T> {
     const asked: Promise<T>[] = []
-    for (let i = 0; i <= ASKED_BESIDE_MAX; i++) {
+    for (let i = 0; i <= HEDGED_REQUESTS_MAX; i++) {
       const connection = await this.anyConnection(homeFirst)
       asked.push(ask(connection))
       // Keep waiting while the response is arriving, because a second copy of a large response would only slow down the first.
       do {
-        const first = await raceTimeout(this.env.timers, Promise.race(asked), SILENT_MS)
+        const first = await raceTimeout(this.env.timers, Promise.race(asked), NODE_SILENCE_MS)
         if (first !== undefined) return first
-      } while (connection.isReceiving && connection.silentMs < SILENT_MS)
+      } while (connection.isReceiving && connection.silentMs < NODE_SILENCE_MS)
     }
     return Promise.race(asked)
   }
 
-  #take(answer: ResponseOf<typeof metadata>, asked: readonly string[] | 'all'): ClusterInfo {
+  #applyMetadata(answer: ResponseOf<typeof metadata>, asked: readonly string[] | 'all'): ClusterInfo {
     const nodes = answer.brokers.map(({ nodeId, host, port, rack }) => ({ id: nodeId, host, port, rack }))
     this.#nodes.clear()
     for (const node of nodes) this.#nodes.set(node.id, node)
@@ -303,14 +309,14 @@ export class Cluster {
     if (asked === 'all') this.#topics.clear()
     for (const topic of topics) {
       const there = topic.errorCode === 0 && !this.#incarnations.isGone(topic.topicId)
-      if (there) this.#topics.set(topic.name, this.#newer(topic))
+      if (there) this.#topics.set(topic.name, this.#mergeLeaders(topic))
       else this.#topics.delete(topic.name)
     }
     return { clusterId: answer.clusterId, controllerId: answer.controllerId, nodes, topics }
   }
 
   /** Keeps the leader with the higher epoch for each partition, because a node may respond with stale metadata. */
-  #newer(topic: TopicInfo): TopicInfo {
+  #mergeLeaders(topic: TopicInfo): TopicInfo {
     const known = this.#topics.get(topic.name)
     if (known === undefined || known.topicId !== topic.topicId) return topic
     const partitions = topic.partitions.map((partition, i) => {

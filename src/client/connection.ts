@@ -17,7 +17,7 @@ import { apiVersions } from '../protocol/messages/api-versions.ts'
 import { decodeResponse, encodeRequest } from '../protocol/requests.ts'
 import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError } from './client-error.ts'
-import { type ClientLogin, logIn } from './login.ts'
+import { type ClientLogin, authenticateWithSasl } from './login.ts'
 
 export interface ConnectionOptions {
   readonly clientId: string
@@ -72,7 +72,7 @@ const CLIENT_SOFTWARE = { clientSoftwareName: 'chronik', clientSoftwareVersion: 
 /** The ApiVersions version to try first. A broker that does not support it responds in version 0 with the versions that it does. */
 const API_VERSIONS_VERSION = 3
 /** The fraction of a SASL session's lifetime after which the client re-authenticates before its next request. */
-const SESSION_SHARE = 0.8
+const REAUTHENTICATE_FRACTION = 0.8
 /** Socket buffers and proxies hide the progress of an upload, so a request gets the time that its bytes take at 256 kbit/s. */
 const UPLOAD_BYTES_PER_MS_MIN = 32
 /** The most bytes of acks=0 requests that socket buffers are assumed to still hold. */
@@ -94,7 +94,7 @@ export class BrokerConnection {
   /** Set while the broker throttles this client for exceeding a quota (KIP-219). Nothing is sent meanwhile. */
   #throttled: Timer | undefined
   /** The monotonic time since which a response has been outstanding with no bytes arriving. */
-  #owedSinceMs: number | undefined
+  #silentSinceMs: number | undefined
   /** The monotonic time at which bytes last arrived. */
   #receivedMs = -Infinity
   /** The one running timeout, which belongs to the oldest request. */
@@ -147,9 +147,9 @@ export class BrokerConnection {
     } catch (error) {
       opened.close()
       if (error instanceof ClientError) {
-        throw new ClientError(error.code, `${format(address)}: ${error.message}`)
+        throw new ClientError(error.code, `${formatBrokerAddress(address)}: ${error.message}`)
       }
-      throw new RequestError('not-sent', `${format(address)}: ${messageOfError(error)}`, { cause: error })
+      throw new RequestError('not-sent', `${formatBrokerAddress(address)}: ${messageOfError(error)}`, { cause: error })
     }
     return opened
   }
@@ -160,7 +160,7 @@ export class BrokerConnection {
 
   /** How long a response has been outstanding with no bytes arriving. 0 if none is outstanding. */
   get silentMs(): number {
-    return this.#owedSinceMs === undefined ? 0 : this.#env.clock.monotonicMs() - this.#owedSinceMs
+    return this.#silentSinceMs === undefined ? 0 : this.#env.clock.monotonicMs() - this.#silentSinceMs
   }
 
   /** Whether a response has begun to arrive and is not complete yet. */
@@ -194,7 +194,7 @@ export class BrokerConnection {
     body: (version: number) => Input,
     options: RequestOptions = {},
   ): Promise<Response> {
-    const version = this.#agreed(api, options)
+    const version = this.#negotiatedVersion(api, options)
     const frame = await this.#exchange(api, version, body(version), options.timeoutMs)
     const answer = this.#decoded(() => decodeResponse(api, version, frame).body)
     const { throttleTimeMs: waitMs = 0 } = answer as { readonly throttleTimeMs?: number }
@@ -208,7 +208,7 @@ export class BrokerConnection {
     body: (version: number) => Input,
     options: RequestOptions = {},
   ): Promise<void> {
-    const version = this.#agreed(api, options)
+    const version = this.#negotiatedVersion(api, options)
     await this.#submit(api, version, body(version), { answered: false, ...options })
   }
 
@@ -218,7 +218,7 @@ export class BrokerConnection {
     this.#end('the connection was closed')
   }
 
-  #agreed<Request, Input, Response, ResponseInput>(
+  #negotiatedVersion<Request, Input, Response, ResponseInput>(
     api: Api<Request, Input, Response, ResponseInput>,
     options: RequestOptions,
   ): number {
@@ -226,7 +226,7 @@ export class BrokerConnection {
     if (version !== undefined) return version
     throw new RequestError(
       'unsupported',
-      `${format(this.address)} offers no version of ${api.name} that this client supports`,
+      `${formatBrokerAddress(this.address)} offers no version of ${api.name} that this client supports`,
     )
   }
 
@@ -256,8 +256,8 @@ export class BrokerConnection {
     if (login === undefined) return
     this.#isAuthenticating = true
     const startMs = this.#env.clock.monotonicMs()
-    const lifetimeMs = await logIn(this, login, this.#env.random)
-    this.#reauthenticateAtMs = lifetimeMs > 0 ? startMs + lifetimeMs * SESSION_SHARE : Infinity
+    const lifetimeMs = await authenticateWithSasl(this, login, this.#env.random)
+    this.#reauthenticateAtMs = lifetimeMs > 0 ? startMs + lifetimeMs * REAUTHENTICATE_FRACTION : Infinity
     this.#isAuthenticating = false
     this.#flush()
   }
@@ -267,7 +267,7 @@ export class BrokerConnection {
     if (this.#isAuthenticating || this.#env.clock.monotonicMs() < this.#reauthenticateAtMs) return
     this.#authenticate().catch((error: Error) => {
       if (this.#closed === undefined) this.#connection.close()
-      this.#end(`${format(this.address)}: re-authentication failed: ${error.message}`)
+      this.#end(`${formatBrokerAddress(this.address)}: re-authentication failed: ${error.message}`)
     })
   }
 
@@ -336,12 +336,12 @@ export class BrokerConnection {
       const [next] = this.#waiting
       if (next === undefined || (this.#isAuthenticating && !next.isSasl)) break
       this.#waiting.shift()
-      this.#handOver(next)
+      this.#write(next)
     }
     if (this.#deadline?.of !== this.#oldest) this.#startDeadline()
   }
 
-  #handOver(pending: Pending): void {
+  #write(pending: Pending): void {
     const bytes = pending.chunks.reduce((sum, chunk) => sum + chunk.length, this.#unansweredBytes)
     this.#sentMs = this.#env.clock.monotonicMs()
     this.#unansweredBytes = pending.answered ? 0 : Math.min(bytes, UNANSWERED_BYTES_MAX)
@@ -349,7 +349,7 @@ export class BrokerConnection {
       pending.sinceMs = this.#sentMs
       pending.uploadMs = Math.floor(bytes / UPLOAD_BYTES_PER_MS_MIN)
       this.#inFlight.push(pending)
-      this.#owedSinceMs ??= this.#sentMs
+      this.#silentSinceMs ??= this.#sentMs
     }
     if (!this.#connection.write(pending.chunks)) this.#blocked = true
     if (!pending.answered) pending.settle(new Uint8Array(0))
@@ -396,13 +396,13 @@ export class BrokerConnection {
       oldest.settle(frame)
     }
     this.#receivedMs = this.#env.clock.monotonicMs()
-    this.#owedSinceMs = this.#inFlight.length === 0 ? undefined : this.#receivedMs
+    this.#silentSinceMs = this.#inFlight.length === 0 ? undefined : this.#receivedMs
     this.#flush()
   }
 
   #expire(pending: Pending): void {
     const { apiName, timeoutMs } = pending
-    const message = `${format(this.address)}: no response to ${apiName} within ${timeoutMs} ms`
+    const message = `${formatBrokerAddress(this.address)}: no response to ${apiName} within ${timeoutMs} ms`
     const at = this.#waiting.indexOf(pending)
     if (at >= 0) {
       this.#waiting.splice(at, 1)
@@ -416,7 +416,7 @@ export class BrokerConnection {
     try {
       return decode()
     } catch (error) {
-      const message = `${format(this.address)}: ${messageOfError(error)}`
+      const message = `${formatBrokerAddress(this.address)}: ${messageOfError(error)}`
       this.#end(message, 'malformed')
       throw new RequestError('malformed', message, { cause: error })
     }
@@ -437,6 +437,6 @@ export class BrokerConnection {
   }
 }
 
-export function format(address: NetAddress): string {
+export function formatBrokerAddress(address: NetAddress): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`
 }

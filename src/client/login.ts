@@ -6,7 +6,7 @@ import type { Random } from '../env/env.ts'
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
 import { saslAuthenticate } from '../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../protocol/messages/sasl-handshake.ts'
-import { plainToken } from '../security/sasl/plain.ts'
+import { encodeSaslPlainMessage } from '../security/sasl/plain.ts'
 import { ScramClient } from '../security/sasl/scram-client.ts'
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../security/sasl/scram-credential.ts'
 import { ClientError } from './client-error.ts'
@@ -43,7 +43,11 @@ type SaslConnection = Pick<BrokerConnection, 'request' | 'versionOf'>
  * Authenticates, and returns the session's lifetime in ms, or 0 if unlimited (KIP-368). Throws ClientError `refused` if the broker
  * rejects the credentials, and RequestError if it does not respond.
  */
-export async function logIn(connection: SaslConnection, login: ClientLogin, random: Random): Promise<number> {
+export async function authenticateWithSasl(
+  connection: SaslConnection,
+  login: ClientLogin,
+  random: Random,
+): Promise<number> {
   await handshake(connection, login.mechanism)
   let lifetimeMs = 0
   const exchange = async (message: Uint8Array | string): Promise<string> => {
@@ -59,7 +63,7 @@ export async function logIn(connection: SaslConnection, login: ClientLogin, rand
     const reason = await exchange(parts.join('\u0001'))
     if (reason !== '') throw new ClientError('refused', `the broker rejects the OAuth token: ${reason}`)
   } else if (login.mechanism === 'PLAIN') {
-    await exchange(plainToken(login))
+    await exchange(encodeSaslPlainMessage(login))
   } else {
     const { mechanism, user, password, isToken = false } = login
     const nonce = Buffer.from(random.bytes(NONCE_BYTES)).toString('base64url')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OutgoingRequest } from '../env/outgoing-http.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
-import { grantedTokens } from './oauth-tokens.ts'
+import { clientCredentialsTokenSource } from './oauth-tokens.ts'
 
 test('connections share a token for half its lifetime, and failures are not cached', async () => {
   const clock = new FakeClock()
@@ -18,7 +18,7 @@ test('connections share a token for half its lifetime, and failures are not cach
     const [status, body] = responses[requests.push(request) - 1]!
     return { status, headers: {}, body: Buffer.from(body) }
   }
-  const token = grantedTokens(
+  const token = clientCredentialsTokenSource(
     { clock, http: { send } },
     { url: 'https://id/token', clientId: 'a', clientSecret: 'b', scope: 'x&y', authorities: undefined },
   )

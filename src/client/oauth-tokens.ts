@@ -23,7 +23,7 @@ const RESPONSE_BYTES_MAX = 1024 * 1024
 const REUSE_MS_MAX = 60_000
 
 /** The client credentials grant of RFC 6749, section 4.4. */
-export function grantedTokens(
+export function clientCredentialsTokenSource(
   { clock, http }: { readonly clock: Clock; readonly http: OutgoingHttp },
   credentials: ClientCredentials,
 ): TokenSource {
@@ -90,7 +90,7 @@ function fieldsOf(body: Uint8Array): Record<string, unknown> {
 }
 
 /** Unsigned tokens, which only a broker without a token validator accepts. */
-export function unsecuredTokens(clock: Clock, claims: object, lifetimeS: number): TokenSource {
+export function unsecuredTokenSource(clock: Clock, claims: object, lifetimeS: number): TokenSource {
   return async () => {
     const iat = Math.floor(clock.nowMs() / 1000)
     const parts = [{ alg: 'none' }, { ...claims, iat, exp: iat + lifetimeS }]

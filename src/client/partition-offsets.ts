@@ -56,16 +56,16 @@ export async function findOffsets(
   const found = new Map<string, FoundOffset>()
   await retrying(cluster, { timeoutMs }, async (progressed) => {
     const missing = partitions
-      .filter((wanted) => !found.has(keyOf(wanted)))
+      .filter((wanted) => !found.has(clientPartitionKey(wanted)))
       .map(({ topic, partition, at, lagFrom }) => ({ topic, partition, timestamp: timestampOf(at), lagFrom }))
     const refused: (TopicPartition & { readonly errorCode: number })[] = []
-    const asked = [...(await byLeader(cluster, missing))].map(async ([node, wanted]) => {
-      for (const answer of await askOffsets(cluster, node, wanted, isolation)) {
+    const asked = [...(await groupByLeader(cluster, missing))].map(async ([node, wanted]) => {
+      for (const answer of await requestListOffsets(cluster, node, wanted, isolation)) {
         if (answer.errorCode !== 0) {
           refused.push(answer)
           continue
         }
-        found.set(keyOf(answer), answer)
+        found.set(clientPartitionKey(answer), answer)
         progressed()
       }
     })
@@ -76,8 +76,8 @@ export async function findOffsets(
     if (first !== undefined) throw new KafkaError(first.errorCode, `offset of ${first.topic}-${first.partition}`)
   })
   return partitions.map((wanted) => {
-    const offset = found.get(keyOf(wanted))
-    if (offset === undefined) throw new Error(`no offset for ${keyOf(wanted)}`)
+    const offset = found.get(clientPartitionKey(wanted))
+    if (offset === undefined) throw new Error(`no offset for ${clientPartitionKey(wanted)}`)
     return offset
   })
 }
@@ -87,12 +87,12 @@ export function lagBehind(end: Pick<FoundOffset, 'offset' | 'lag'>, position: nu
   return end.lag >= 0 ? end.lag : Math.max(0, end.offset - position)
 }
 
-export function keyOf({ topic, partition }: TopicPartition): string {
+export function clientPartitionKey({ topic, partition }: TopicPartition): string {
   return `${topic} ${partition}`
 }
 
 /** Groups partitions by leader, and refreshes metadata for unknown leaders. Throws a retriable KafkaError if one has no leader. */
-export async function byLeader<T extends TopicPartition>(
+export async function groupByLeader<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],
 ): Promise<Map<NodeInfo, T[]>> {
@@ -117,7 +117,7 @@ function noLeader(cluster: Cluster, wanted: TopicPartition): KafkaError {
 }
 
 /** Sends one ListOffsets request, without retries. Each partition has its own error code. Throws RequestError. */
-export async function askOffsets(
+export async function requestListOffsets(
   cluster: Cluster,
   node: NetAddress,
   wanted: readonly Wanted[],

@@ -5,20 +5,20 @@ import { json } from '../protocol/json.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
-  filterProblem,
-  lengthProblem,
-  ruleProblem,
+  aclFilterProblem,
+  aclLengthProblem,
+  aclBindingProblem,
 } from '../security/acl-binding.ts'
 import {
   type CommandContext,
   type CommandHost,
   type CommandResult,
   commandResult,
-  type Decided,
+  type MetadataDecision,
   defineCustomCommand,
   DONE,
   failed,
-  notDone,
+  resultOfFailedOutcome,
   RESULT_FIELDS,
   submit,
 } from './commands.ts'
@@ -74,16 +74,18 @@ export const aclCommands = {
 async function deleteMatching(host: CommandHost, filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
   const found = await submit(host, ({ accessRules }) => ({
     changes: [],
-    response: filters.map((filter) => (filterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [])),
+    response: filters.map((filter) =>
+      aclFilterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [],
+    ),
   }))
-  if (found.kind !== 'done') return filters.map(() => ({ ...notDone(found), rules: [] }))
+  if (found.kind !== 'done') return filters.map(() => ({ ...resultOfFailedOutcome(found), rules: [] }))
   const all = found.response.flat()
   const results = all.length === 0 ? [] : await setAcls(false).run(host, [all])
   let from = 0
   return filters.map((filter, i) => {
     const rules = found.response[i] ?? []
     const own = results.slice(from, (from += rules.length))
-    const problem = filterProblem(filter)
+    const problem = aclFilterProblem(filter)
     if (problem !== undefined) return { ...failed('INVALID_REQUEST', `${problem}.`), rules: [] }
     const refused = own.find(({ errorCode }) => errorCode !== DONE.errorCode)
     return refused === undefined ? { ...DONE, rules } : { ...refused, rules: [] }
@@ -95,7 +97,7 @@ function decide(
   rules: readonly AclBinding[],
   isThere: boolean,
   { broker, bounds }: CommandContext,
-): Decided<CommandResult[]> {
+): MetadataDecision<CommandResult[]> {
   if (levelOf(state) < Level.ACCESS_RULES) {
     const text = `The cluster cannot store ACLs before ${LEVEL_FEATURE} is ${Level.ACCESS_RULES}: run "chronik cluster upgrade".`
     return { changes: [], response: rules.map(() => failed('UNSUPPORTED_VERSION', text)) }
@@ -104,7 +106,7 @@ function decide(
   const max = broker['chronik.acls.max']
   let after = state.accessRules
   const response = rules.map((rule) => {
-    const problem = isThere ? (ruleProblem(rule) ?? lengthProblem(rule)) : undefined
+    const problem = isThere ? (aclBindingProblem(rule) ?? aclLengthProblem(rule)) : undefined
     if (problem !== undefined) return failed('INVALID_REQUEST', `${problem}.`)
     if (after.has(rule) !== isThere) {
       if (isThere && after.size >= max) {

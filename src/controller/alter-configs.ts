@@ -5,8 +5,8 @@ import { allBrokerConfigs, type BrokerConfigs } from '../base/config/broker-conf
 import { describeTopicConfigs } from '../base/config/resolve.ts'
 import { topicConfigs } from '../base/config/topic-configs.ts'
 import {
-  definitionOf,
-  lagProblem,
+  configDefinitionOf,
+  compactionLagProblem,
   refuseDynamicBrokerConfig,
   validateBrokerConfigs,
   validateTopicConfigs,
@@ -232,14 +232,14 @@ function resourceOf(
       current: topic.configs,
       // The defaults from before the request, which may change them itself.
       defaultOf: (name) => describeTopicConfigs(initial.brokerLayers, [name])[0]?.value ?? undefined,
-      isList: (name) => definitionOf(topicConfigs, name)?.type === 'list',
+      isList: (name) => configDefinitionOf(topicConfigs, name)?.type === 'list',
       lockedBecause: (name) =>
         isLinked(state.links.get(topic.id)) && !isLocalConfig(name)
           ? `${name} can't be changed: ${linkedTopicMessage(topic.name)}`
           : fixedConfigProblem(topic, name),
       validate: (texts, after) =>
         validateTopicConfigs(texts) ??
-        (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? lagProblem(after) : undefined) ??
+        (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? compactionLagProblem(after) : undefined) ??
         restoringProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
@@ -254,8 +254,8 @@ function resourceOf(
   }
   return {
     current: state.brokerConfigs.get(resourceName) ?? new Map<string, string>(),
-    defaultOf: (name) => definitionOf(allBrokerConfigs, name)?.defaultText,
-    isList: (name) => definitionOf(allBrokerConfigs, name)?.type === 'list',
+    defaultOf: (name) => configDefinitionOf(allBrokerConfigs, name)?.defaultText,
+    isList: (name) => configDefinitionOf(allBrokerConfigs, name)?.type === 'list',
     lockedBecause: () => undefined,
     validate: (texts) => validateDynamic(texts, resourceName === '', broker),
     record: (name, value) => ({ type: 'brokerConfig', broker: resourceName, name, value }),

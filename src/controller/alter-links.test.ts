@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../base/format-level.ts'
-import { LINK_REPORTS_MAX, REPORT_LENGTH_MAX } from '../base/link-report.ts'
+import { LINK_REPORTS_MAX, LINK_REPORT_LENGTH_MAX } from '../base/link-report.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
@@ -43,7 +43,7 @@ function controllerAt(level: number) {
 test('a report is rejected below its feature level or above its size limit', () => {
   assert.equal(controllerAt(Level.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
   const controller = controllerAt(Level.LINK_REPORTS)
-  assert.equal(controller.report('east', 'a', 0, 'm'.repeat(REPORT_LENGTH_MAX)), ErrorCode.INVALID_REQUEST)
+  assert.equal(controller.report('east', 'a', 0, 'm'.repeat(LINK_REPORT_LENGTH_MAX)), ErrorCode.INVALID_REQUEST)
   assert.deepEqual(controller.selections(), [])
 })
 

@@ -2,12 +2,12 @@
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import {
-  isLive,
+  isLinkReportLive,
   LINK_REPORTS_MAX,
   type LinkReport,
-  REPORT_LENGTH_MAX,
-  reportKey,
-  reportLength,
+  LINK_REPORT_LENGTH_MAX,
+  linkReportKey,
+  linkReportLength,
 } from '../base/link-report.ts'
 import {
   isLocalConfig,
@@ -20,7 +20,7 @@ import {
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { LinkAction, linkChange } from '../protocol/messages/link.ts'
-import type { Out, TypeNode } from '../protocol/schema.ts'
+import type { DecodedValue, TypeNode } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { decideAlterConfigs } from './alter-configs.ts'
 import { type CommandResult, commandResult, DONE, failed, ResourceType } from './commands.ts'
@@ -31,10 +31,11 @@ import { internalTopicSpec } from './internal-topics.ts'
 import { levelOf, type TopicImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
-import { inLinkRecords } from './records/topic-link.ts'
+import { splitIntoLinkRecords } from './records/topic-link.ts'
 
 /** A node of an earlier version forwards no `report`. */
-export type LinkChange = Omit<Out<typeof linkChange>, 'report'> & Partial<Pick<Out<typeof linkChange>, 'report'>>
+export type LinkChange = Omit<DecodedValue<typeof linkChange>, 'report'> &
+  Partial<Pick<DecodedValue<typeof linkChange>, 'report'>>
 type Decided = Decision<MetadataRecord, CommandResult>
 
 const CLUSTER_ID_LENGTH_MAX = 255
@@ -176,15 +177,15 @@ function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Bat
     report === null ||
     sourceClusterId.length > CLUSTER_ID_LENGTH_MAX ||
     report.selection.length > SELECTION_LENGTH_MAX ||
-    reportLength(report.problems) > REPORT_LENGTH_MAX ||
+    linkReportLength(report.problems) > LINK_REPORT_LENGTH_MAX ||
     report.problems.some(({ names, count }) => count < names.length)
   ) {
     return refused('INVALID_REQUEST', "The link's report is missing or out of bounds.")
   }
   const added = { ...report, sourceClusterId, leaseMs, reportedAtMs: Math.floor(nowMs) }
-  const others = [...state.linkReports.values()].filter((one) => reportKey(one) !== reportKey(added))
+  const others = [...state.linkReports.values()].filter((one) => linkReportKey(one) !== linkReportKey(added))
   const kept = others
-    .filter((one) => one.sourceClusterId !== sourceClusterId || isLive(one, nowMs))
+    .filter((one) => one.sourceClusterId !== sourceClusterId || isLinkReportLive(one, nowMs))
     .toSorted((a, b) => b.reportedAtMs - a.reportedAtMs)
     .slice(0, LINK_REPORTS_MAX - 1)
   const recordOf = (one: LinkReport, isRemoved: boolean): MetadataRecord => ({ ...one, type: 'linkReport', isRemoved })
@@ -247,7 +248,7 @@ function isValid({ index, end, epochs, stopped }: PartitionLink, topic: TopicIma
 }
 
 function stored(topicId: string, link: Omit<TopicLink, 'partitions'>, changed: readonly PartitionLink[] = []): Decided {
-  const changes = inLinkRecords(changed).map(
+  const changes = splitIntoLinkRecords(changed).map(
     (partitions) => ({ ...link, type: 'topicLink', topicId, partitions }) as const,
   )
   return { changes, response: DONE }

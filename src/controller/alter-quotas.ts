@@ -9,7 +9,7 @@ import { type BatchContext, defineBatchCommand } from './in-pieces.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { inQuotaRecord } from './records/client-quota.ts'
+import { quotaRecordFields } from './records/client-quota.ts'
 
 /** The changes to the quotas of one user, client id or address. */
 const quotaAlteration = json.object({
@@ -58,7 +58,7 @@ function decideAlterQuotas(
       const text = `The cluster has reached its limit of ${quotasMax} quota entities (chronik.quotas.max).`
       return failed('POLICY_VIOLATION', text)
     }
-    records.push({ type: 'clientQuota', ...inQuotaRecord(entity, after) })
+    records.push({ type: 'clientQuota', ...quotaRecordFields(entity, after) })
     return DONE
   })
   return { changes: records, response }

@@ -16,8 +16,8 @@ import { type CommandContext, type CommandResult, defineCommand, DONE, failed, R
 import { levelOf, type UserImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { goneRecords } from './token-commands.ts'
-import { inRecord } from './records/user.ts'
+import { tokenDeletionRecords } from './token-commands.ts'
+import { credentialRecordFields } from './records/user.ts'
 
 const SEED_BYTES = 32
 
@@ -81,8 +81,8 @@ function decideAlterUsers(
       const text = `The cluster has reached its limit of ${usersMax} users (chronik.users.max).`
       return failed('POLICY_VIOLATION', text)
     }
-    records.push({ type: 'user', name: user, credentials: inRecord(after) })
-    if (after.size === 0) records.push(...goneRecords(tokensOf(state, user)))
+    records.push({ type: 'user', name: user, credentials: credentialRecordFields(after) })
+    if (after.size === 0) records.push(...tokenDeletionRecords(tokensOf(state, user)))
     return DONE
   }
   const response = usersOf(changes).map((user) => ({ ...decideOne(user), user }))

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LinkAction } from '../protocol/messages/link.ts'
-import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from './call-codec.ts'
+import { decodeCommandResponse, decodeCall, encodeCommandResponse, encodeCall } from './call-codec.ts'
 import { failed } from './commands.ts'
 import type { LinkChange } from './alter-links.ts'
 
@@ -45,8 +45,8 @@ test('alterLinks keeps the bytes of level 14', () => {
   const answer = { result: [failed('FENCED_STATE_EPOCH', 'm')], offset: 17 }
   assert.equal(Buffer.from(encodeCall(call)).toString(), CALL)
   assert.deepEqual(decodeCall(Buffer.from(CALL)), call)
-  assert.equal(Buffer.from(encodeAnswer(answer)).toString(), ANSWER)
-  assert.deepEqual(decodeAnswer(Buffer.from(ANSWER)), answer)
+  assert.equal(Buffer.from(encodeCommandResponse(answer)).toString(), ANSWER)
+  assert.deepEqual(decodeCommandResponse(Buffer.from(ANSWER)), answer)
   assert.deepEqual(LinkAction, {
     create: 0,
     claim: 1,

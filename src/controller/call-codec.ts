@@ -8,7 +8,7 @@ export interface CommandCall {
   readonly args: ArgsOf<CommandName>
 }
 
-export interface CommandAnswer {
+export interface CommandResponse {
   /** Not validated here, because only the caller knows which command the result belongs to. */
   readonly result: unknown
   /** The controller's applied metadata offset when it responded. The change is below this offset. */
@@ -30,11 +30,11 @@ export function decodeCall(body: Uint8Array): CommandCall {
   return { name, args: json.check<ArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
 }
 
-export function encodeAnswer({ result, offset }: CommandAnswer): Uint8Array {
+export function encodeCommandResponse({ result, offset }: CommandResponse): Uint8Array {
   return encode({ version: VERSION, result, offset })
 }
 
-export function decodeAnswer(body: Uint8Array): CommandAnswer {
+export function decodeCommandResponse(body: Uint8Array): CommandResponse {
   const { result, offset } = decode(body)
   if (typeof offset !== 'number') throw new Error('the response of the controller has no offset')
   return { result, offset }

@@ -10,16 +10,16 @@ import { defineBatchCommand } from './in-pieces.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
-import { inTierRecord, partitionOfLog } from './records/tier.ts'
+import { tierRecordFields, partitionOfLog } from './records/tier.ts'
 import { isTiered } from './tiering-rules.ts'
 
 /** A tier change with the context needed to detect late or duplicate delivery. */
-export interface SeenTierChange extends TierChange {
+export interface GuardedTierChange extends TierChange {
   /** The log's entry in `MetadataImage.formerManifests` when the change was first submitted. If absent, it is not compared. */
   readonly former?: string | null | undefined
 }
 
-const seenTierChange: json.Type<SeenTierChange> = json.object({
+const seenTierChange: json.Type<GuardedTierChange> = json.object({
   log: json.logId,
   epoch: json.leaderEpoch,
   before: json.nullable(json.string),
@@ -49,7 +49,7 @@ export const tierCommands = {
 
 function decideChangeTiers(
   state: MetadataState,
-  changes: readonly SeenTierChange[],
+  changes: readonly GuardedTierChange[],
 ): Decision<MetadataRecord, CommandResult[]> {
   const records: MetadataRecord[] = []
   let after = state
@@ -63,7 +63,7 @@ function decideChangeTiers(
   return { changes: records, response }
 }
 
-function decideOne(state: MetadataState, change: SeenTierChange): MetadataRecord | CommandResult {
+function decideOne(state: MetadataState, change: GuardedTierChange): MetadataRecord | CommandResult {
   const { log, before, to, epoch } = change
   if (levelOf(state) < Level.TIERS) return failed('UNSUPPORTED_VERSION', TOO_EARLY)
   const now = state.tiers.get(log)
@@ -91,7 +91,7 @@ function decideOne(state: MetadataState, change: SeenTierChange): MetadataRecord
   if (to === null) {
     // A deleted topic cannot be tiered again, so its last manifest need not be remembered.
     const last = topic === undefined ? null : before
-    return { type: 'tier', ...inTierRecord(log, last, null) }
+    return { type: 'tier', ...tierRecordFields(log, last, null) }
   }
   if (topic === undefined || partition >= topic.partitions.length) {
     return failed('UNKNOWN_TOPIC_ID', 'There is no such partition, or its topic is deleted.')
@@ -103,7 +103,7 @@ function decideOne(state: MetadataState, change: SeenTierChange): MetadataRecord
   const goesOn = isTiered(topic.configs)
   if (ends && goesOn) return failed('INVALID_CONFIG', `Topic ${topic.name} is tiered again.`)
   const endedAt = goesOn ? undefined : (now?.endedAt ?? to.endedAt)
-  return { type: 'tier', ...inTierRecord(log, to.manifest, { ...to, epoch, endedAt }) }
+  return { type: 'tier', ...tierRecordFields(log, to.manifest, { ...to, epoch, endedAt }) }
 }
 
 const TOO_EARLY = `Tiered storage needs ${LEVEL_FEATURE} ${Level.TIERS}: run "chronik cluster upgrade".`

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { decodeAnswer, encodeAnswer, encodeCall } from './call-codec.ts'
+import { decodeCommandResponse, encodeCommandResponse, encodeCall } from './call-codec.ts'
 import { DONE } from './commands.ts'
 import { openController } from './testing/controller-double.ts'
 
@@ -45,7 +45,9 @@ test('an unreadable response leaves the outcome unknown', async () => {
 })
 
 test('a result of the wrong type leaves the outcome unknown', async () => {
-  const { controller, log } = await clusterRig(() => Promise.resolve(encodeAnswer({ result: DONE, offset: 0 })))
+  const { controller, log } = await clusterRig(() =>
+    Promise.resolve(encodeCommandResponse({ result: DONE, offset: 0 })),
+  )
   log.loseLeadership({ leader: asNodeId(2) })
   const { errorCode, errorMessage, count } = await controller.allocateProducerIds()
   assert.deepEqual([errorCode, count], [ErrorCode.REQUEST_TIMED_OUT, 0])
@@ -70,5 +72,5 @@ test('a forwarded quota that is not a number is refused like a local one', async
   await time.settle()
   const [local, forwarded] = await both
   assert.equal(local[0]?.errorCode, ErrorCode.INVALID_REQUEST)
-  assert.deepEqual(decodeAnswer(forwarded).result, local)
+  assert.deepEqual(decodeCommandResponse(forwarded).result, local)
 })

@@ -8,17 +8,17 @@ import type { Clock, Timers } from '../env/env.ts'
 import { poll, raceTimeout } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
-import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from './call-codec.ts'
+import { decodeCommandResponse, decodeCall, encodeCommandResponse, encodeCall } from './call-codec.ts'
 import { type ArgsOf, type CommandName, COMMANDS, type ResultOf, type RunCommand } from './command-table.ts'
 import { type CommandResult, failed } from './commands.ts'
-import type { BuildOf } from './levels.ts'
+import type { NodeBuildLookup } from './levels.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 
 /** The transport for controller calls between nodes. */
 export interface ControllerLink {
   /** Whether this node can reach `node`. */
   isUp(node: NodeId): boolean
-  readonly buildOf: BuildOf
+  readonly buildOf: NodeBuildLookup
   /** Rejects if it is unknown whether the other node ran the command. */
   call(to: NodeId, body: Uint8Array): Promise<Uint8Array>
   onCall(handler: (from: NodeId, body: Uint8Array) => Promise<Uint8Array>): void
@@ -74,16 +74,16 @@ export class CommandForwarder {
       return { done: !isNotController(result), result }
     }
     const command = COMMANDS[name]
-    const refusal = this.#unknownThere(leader, name)
+    const refusal = this.#checkControllerSupport(leader, name)
     if (refusal !== undefined) {
       return { done: !isNotController(refusal), result: command.refuse(refusal, args) }
     }
     let why = 'this node has not caught up with it'
     try {
-      const answer = decodeAnswer(await this.#link.call(leader, encodeCall({ name, args })))
+      const answer = decodeCommandResponse(await this.#link.call(leader, encodeCall({ name, args })))
       const result = json.check(command.result, answer.result, `${name} result`)
       if (isNotController(result)) return { done: false, result }
-      if (await this.#applied(answer.offset)) return { done: true, result }
+      if (await this.#waitUntilApplied(answer.offset)) return { done: true, result }
     } catch (error) {
       why = messageOfError(error)
     }
@@ -93,7 +93,7 @@ export class CommandForwarder {
   }
 
   /** Returns an error unless the controller's build is known to support the command. */
-  #unknownThere(leader: NodeId, name: CommandName): CommandResult | undefined {
+  #checkControllerSupport(leader: NodeId, name: CommandName): CommandResult | undefined {
     const level = COMMANDS[name].since
     if (level === Level.FIRST) return undefined
     const build = this.#link.buildOf(leader)
@@ -108,12 +108,12 @@ export class CommandForwarder {
   async #serve(body: Uint8Array): Promise<Uint8Array> {
     const { name, args } = decodeCall(body)
     const result = await this.#local(name, args)
-    return encodeAnswer({ result, offset: this.#controller.image.offset })
+    return encodeCommandResponse({ result, offset: this.#controller.image.offset })
   }
 
   async #local<Name extends CommandName>(name: Name, args: ArgsOf<Name>): Promise<ResultOf<Name>> {
     const result = await this.#runLocally(name, args)
-    if (COMMANDS[name].waitsForAllNodes && !isNotController(result)) await this.#heardByAll()
+    if (COMMANDS[name].waitsForAllNodes && !isNotController(result)) await this.#waitForAllNodes()
     return result
   }
 
@@ -121,7 +121,7 @@ export class CommandForwarder {
    * Waits until the other nodes have caught up with this node's metadata. A node that is not up has no controller, and waits for one
    * before it accepts offset commits. For a node that stops responding, the timeout is long enough for the same to become true.
    */
-  async #heardByAll(): Promise<void> {
+  async #waitForAllNodes(): Promise<void> {
     const { offset, brokers } = this.#controller.image
     const others = [...brokers.values()]
       .map(({ nodeId }) => nodeId)
@@ -135,14 +135,14 @@ export class CommandForwarder {
   async #appliedBy(nodeId: NodeId): Promise<number> {
     try {
       const body = await this.#link.call(nodeId, encodeCall({ name: 'catchUp', args: [] }))
-      return decodeAnswer(body).offset
+      return decodeCommandResponse(body).offset
     } catch {
       return -1
     }
   }
 
   /** Waits until this node has applied the metadata up to `offset`. Resolves with false on timeout. */
-  #applied(offset: number): Promise<boolean> {
+  #waitUntilApplied(offset: number): Promise<boolean> {
     if (this.#controller.image.offset >= offset) return Promise.resolve(true)
     return new Promise((resolve) => {
       const settle = (applied: boolean): void => {

@@ -9,7 +9,7 @@ import type { Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandOutcome, Decision, ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
-import type { BuildOf } from './levels.ts'
+import type { NodeBuildLookup } from './levels.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
@@ -45,7 +45,7 @@ export const isUndecided = ({ errorCode }: CommandResult): boolean =>
   errorCode === ErrorCode.REQUEST_TIMED_OUT
 
 /** Converts a failed outcome to a Kafka error. An unknown outcome must never look like a definite failure (law R9). */
-export function notDone(outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>): CommandResult {
+export function resultOfFailedOutcome(outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>): CommandResult {
   if (outcome.kind === 'unknown') {
     return failed('REQUEST_TIMED_OUT', 'The change was not confirmed; it may still take effect.')
   }
@@ -59,7 +59,7 @@ export interface CommandContext {
   readonly nodes: readonly PlacementNode[]
   /** The initial voters of the metadata log. */
   readonly founders: readonly NodeId[]
-  readonly buildOf: BuildOf
+  readonly buildOf: NodeBuildLookup
   /** The controller's own configs, as applied. */
   readonly broker: BrokerConfigs
   /** The sources of the broker configs, including uncommitted changes. */
@@ -81,7 +81,7 @@ export interface CommandHost {
   readonly contextOf: (state: MetadataState) => CommandContext
 }
 
-export type Decided<Result> = Decision<MetadataRecord, Result>
+export type MetadataDecision<Result> = Decision<MetadataRecord, Result>
 
 export interface Command<Args, Result> {
   /** The feature level that introduced the command. It is forwarded only to a controller whose build supports that level. */
@@ -103,13 +103,17 @@ export function defineCommand<Args, Result>({
   ...command
 }: Omit<Command<Args, Result>, 'run'> & {
   /** `state` includes the earlier decisions that are not committed yet. */
-  readonly decide: (state: MetadataState, args: NoInfer<Args>, context: CommandContext) => Decided<NoInfer<Result>>
+  readonly decide: (
+    state: MetadataState,
+    args: NoInfer<Args>,
+    context: CommandContext,
+  ) => MetadataDecision<NoInfer<Result>>
 }): Command<Args, Result> {
   return {
     ...command,
     run: async (host, args) => {
       const outcome = await submit(host, (state) => decide(state, args, host.contextOf(state)))
-      return outcome.kind === 'done' ? outcome.response : command.refuse(notDone(outcome), args)
+      return outcome.kind === 'done' ? outcome.response : command.refuse(resultOfFailedOutcome(outcome), args)
     },
   }
 }
@@ -120,7 +124,7 @@ export const defineCustomCommand = <Args, Result>(command: Command<Args, Result>
 /** Calls `decide` immediately, and resolves when its records are committed and applied. */
 export function submit<Result>(
   { machine }: CommandHost,
-  decide: (state: MetadataState) => Decided<Result>,
+  decide: (state: MetadataState) => MetadataDecision<Result>,
 ): Promise<CommandOutcome<Result>> {
   return machine.submit((state) => {
     const { changes, response } = decide(state)

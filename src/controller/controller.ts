@@ -2,12 +2,12 @@
 // metadata log, so metadata reads are local. Commands are decided on the log's leader.
 
 import type { NodeId } from '../base/brand.ts'
-import { eraOf } from '../base/era.ts'
+import { epochEraOf } from '../base/era.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
 import { type ConfigLayers, type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
-import { KNOWN_LEVELS, type LevelRange } from '../base/format-level.ts'
+import { KNOWN_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
 import { BoundLog } from '../env/bound-log.ts'
 import type { Env } from '../env/env.ts'
@@ -19,9 +19,9 @@ import { CommandForwarder, type ControllerLink } from './command-forwarder.ts'
 import { CommandMethods, COMMANDS, type RunCommand } from './command-table.ts'
 import type { CommandContext } from './commands.ts'
 import { firstRecords, foundersLevel } from './forming.ts'
-import type { BuildOf } from './levels.ts'
-import { ConfigsInForce } from './metadata/effective-configs.ts'
-import { changeBetween, changeOf } from './metadata/metadata-change.ts'
+import type { NodeBuildLookup } from './levels.ts'
+import { EffectiveConfigCache } from './metadata/effective-configs.ts'
+import { changeBetween, metadataChangeOf } from './metadata/metadata-change.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata/metadata-image.ts'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from './metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata/metadata-snapshot.ts'
@@ -46,9 +46,9 @@ export interface ControllerOptions {
   /** Whether a node is reachable and can take a new replica. By default, every node is. */
   readonly isUp?: (node: NodeId) => boolean
   /** The feature levels that this build supports. Tests override it. */
-  readonly levels?: LevelRange
+  readonly levels?: FeatureLevelRange
   /** By default, every node is assumed to run this build. */
-  readonly buildOf?: BuildOf
+  readonly buildOf?: NodeBuildLookup
 }
 
 /** The retry delay after the cluster's first append was rejected. */
@@ -58,11 +58,11 @@ export class Controller extends CommandMethods implements MetadataView {
   readonly #nodeId: NodeId
   readonly #env: ControllerOptions['env']
   readonly #log: ReplicatedLog
-  readonly #configs: ConfigsInForce
+  readonly #configs: EffectiveConfigCache
   readonly #bounds: BoundLog
   readonly #isUp: (node: NodeId) => boolean
-  readonly knownLevels: LevelRange
-  readonly #buildOf: BuildOf
+  readonly knownLevels: FeatureLevelRange
+  readonly #buildOf: NodeBuildLookup
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
   readonly #reassignments: ReassignmentDriver
   /** Runs a command on this node, until `connect` replaces it. */
@@ -90,7 +90,7 @@ export class Controller extends CommandMethods implements MetadataView {
     this.#env = env
     this.#bounds = new BoundLog(env)
     this.#log = log
-    this.#configs = new ConfigsInForce(nodeId, staticConfigs, () => this.image)
+    this.#configs = new EffectiveConfigCache(nodeId, staticConfigs, () => this.image)
     this.#machine = new ReplicatedStateMachine<MetadataState, MetadataRecord>({
       log,
       env,
@@ -241,7 +241,7 @@ export class Controller extends CommandMethods implements MetadataView {
       newId: () => newUuid(this.#env.random),
       bounds: this.#bounds,
       nowMs: this.#env.clock.nowMs(),
-      era: eraOf(this.#log.role.epoch),
+      era: epochEraOf(this.#log.role.epoch),
       tiering: {
         hasObjectStore: broker['chronik.object.store'] !== '',
         inForce: (own) => this.#configs.ofTopicIn(state, own),
@@ -250,11 +250,11 @@ export class Controller extends CommandMethods implements MetadataView {
   }
 
   #onApplied(before: MetadataImage, image: MetadataImage, records: readonly MetadataRecord[]): void {
-    this.#changed(changeOf(before, image, records))
+    this.#changed(metadataChangeOf(before, image, records))
   }
 
   #changed(change: MetadataChange): void {
-    if (change.brokerConfigsChanged) this.#configs.forget()
+    if (change.brokerConfigsChanged) this.#configs.invalidate()
     for (const listener of this.#listeners) listener(change)
     this.#reassignments.wake(change)
     this.#checkReady()

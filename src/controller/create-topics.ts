@@ -17,7 +17,7 @@ import {
   checkAssignments,
   machineCount,
   oddQuorumSize,
-  place,
+  placeReplicas,
   type Placement,
   type PlacementNode,
 } from './placement.ts'
@@ -172,7 +172,7 @@ function decideOne(state: MetadataState, topic: CreateTopic, context: BatchConte
   if (!placed.ok) return refused(topic, placed.error)
   const { assignments } = placed
   const added = { topics: 1, partitions: assignments.length }
-  const bound = isInternal ? undefined : checkBounds(state, added, context)
+  const bound = isInternal ? undefined : checkTopicLimits(state, added, context)
   if (bound !== undefined) return refused(topic, bound)
 
   const id = context.newId()
@@ -253,7 +253,7 @@ function placeNew(state: MetadataState, topic: CreateTopic, { nodes, broker, bou
     bounds.refused('a partition', 'chronik.partitions.max', partitionsMax)
     return refusedPlacement('INVALID_PARTITIONS', `${count} partitions are more than chronik.partitions.max allows.`)
   }
-  return place(nodes, {
+  return placeReplicas(nodes, {
     from: state.partitionCount,
     count,
     replicationFactor:
@@ -291,7 +291,7 @@ function refusedPlacement(error: Parameters<typeof failed>[0], message: string):
  * Enforces the cluster's topic and partition limits, which prevent overload. Internal topics are exempt, because coordinators need
  * them.
  */
-export function checkBounds(
+export function checkTopicLimits(
   { topics, partitionCount }: MetadataState,
   added: { readonly topics: number; readonly partitions: number },
   { broker, bounds }: Pick<BatchContext, 'broker' | 'bounds'>,

@@ -7,13 +7,13 @@ import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
-import { checkBounds } from './create-topics.ts'
+import { checkTopicLimits } from './create-topics.ts'
 import { type BatchContext, defineBatchCommand, weightOfPartitions } from './in-pieces.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
 import { internalTopicSpec } from './internal-topics.ts'
 import { type MetadataRecord, newPartitionRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
-import { checkAssignments, place } from './placement.ts'
+import { checkAssignments, placeReplicas } from './placement.ts'
 import { replicationFactorOf } from './reassignment/membership.ts'
 
 const absent = json.where<undefined>('absent', (value) => value === undefined)
@@ -152,12 +152,12 @@ function decideOne(
       `${added} partition(s) would be added, but ${assignments.length} assignment(s) were given.`,
     )
   }
-  const bound = checkBounds(state, { topics: 0, partitions: added }, context)
+  const bound = checkTopicLimits(state, { topics: 0, partitions: added }, context)
   if (bound !== undefined) return bound
   const replicationFactor = replicationFactorOf(topic.partitions[0]!)
   const placed =
     assignments === null
-      ? place(nodes, { from: has, count: added, replicationFactor })
+      ? placeReplicas(nodes, { from: has, count: added, replicationFactor })
       : checkAssignments(
           nodes,
           assignments.map(({ brokerIds }) => brokerIds),

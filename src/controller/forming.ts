@@ -1,10 +1,10 @@
 // The first metadata records of a new cluster. It starts at the highest feature level that all its founders support. They are all up,
 // or just were, because forming a cluster needs every founder.
 
-import { highestCommon, Level, type LevelRange } from '../base/format-level.ts'
+import { highestCommonLevel, Level, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Voter } from '../base/voter.ts'
 import { RetryLoop, type RetryEnv } from '../env/retry.ts'
-import type { BuildOf } from './levels.ts'
+import type { NodeBuildLookup } from './levels.ts'
 import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
@@ -30,15 +30,15 @@ export async function foundersLevel(env: RetryEnv, { members, own, buildOf }: Fo
   do {
     const ranges = members.map(({ nodeId }) => buildOf(nodeId)?.levels)
     const known = ranges.filter((range) => range !== undefined)
-    if (known.length === ranges.length) return highestCommon([own, ...known]) ?? own.min
+    if (known.length === ranges.length) return highestCommonLevel([own, ...known]) ?? own.min
   } while (await loop.again())
   return own.min
 }
 
 interface FoundersOptions {
   readonly members: readonly Voter[]
-  readonly own: LevelRange
-  readonly buildOf: BuildOf
+  readonly own: FeatureLevelRange
+  readonly buildOf: NodeBuildLookup
 }
 
 /** A broker entry for a founder that has not registered its listeners yet. */

@@ -7,7 +7,7 @@ import { errorName } from '../protocol/error-codes.ts'
 import { type CommandResult, failed } from './commands.ts'
 import type { CreateTopic, CreateTopicResult } from './create-topics.ts'
 import { COMMANDS } from './command-table.ts'
-import { inPieces } from './in-pieces.ts'
+import { decideInChunks } from './in-pieces.ts'
 import { openController } from './testing/controller-double.ts'
 
 const topic = (name: string, numPartitions = 1): CreateTopic => ({
@@ -81,7 +81,7 @@ test('a partly applied request never gets an error that makes the client resend 
   const refuse = (error: CommandResult, some: readonly CreateTopic[]) => COMMANDS.createTopics.refuse(error, [some])
   const answer = async (leadsFor: number): Promise<Set<string>> => {
     let pieces = 0
-    const results = await inPieces<CreateTopic, CreateTopicResult>(new NodeTimers(), topics, {
+    const results = await decideInChunks<CreateTopic, CreateTopicResult>(new NodeTimers(), topics, {
       weightOf: () => 1,
       decide: (some) => {
         const leads = pieces++ < leadsFor

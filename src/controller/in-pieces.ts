@@ -2,7 +2,7 @@
 // cluster, and deciding it at once would exceed the heartbeat timeout. Each chunk is decided like a separate request, against the
 // state after all earlier chunks, committed or not. A single item is never split.
 
-import { repeated } from '../base/repeated.ts'
+import { duplicatesIn } from '../base/repeated.ts'
 import type { Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
@@ -11,15 +11,15 @@ import {
   type CommandContext,
   type CommandHost,
   type CommandResult,
-  type Decided,
+  type MetadataDecision,
   failed,
-  notDone,
+  resultOfFailedOutcome,
   submit,
 } from './commands.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 
 /** The maximum weight of one chunk. An item that makes one change weighs 1, and takes about ten microseconds to decide and apply. */
-export const PIECE_WEIGHT_MAX = 100
+export const CHUNK_WEIGHT_MAX = 100
 
 /** The weight of creating or opening a topic with `count` partitions. */
 export const weightOfPartitions = (count: number): number => 1 + 0.1 * Math.max(0, count)
@@ -31,7 +31,7 @@ type BatchArgs = readonly [
 type ItemOf<Args extends BatchArgs> = NoInfer<Args[0][number]>
 
 export interface BatchContext extends CommandContext {
-  /** The keys (`keyOf`) that occur more than once in the whole request. */
+  /** The keys (`clientPartitionKey`) that occur more than once in the whole request. */
   readonly twice: ReadonlySet<string | undefined>
   /** The context of the first chunk, before the request changed anything. */
   readonly initial: CommandContext
@@ -44,7 +44,7 @@ interface Batch<Args extends BatchArgs, Result> extends Pick<
   /** The result for one item. */
   readonly result: json.Type<Result>
   readonly refuse: (error: CommandResult, item: ItemOf<Args>) => NoInfer<Result>
-  /** The item's weight, relative to `PIECE_WEIGHT_MAX`. Defaults to 1. */
+  /** The item's weight, relative to `CHUNK_WEIGHT_MAX`. Defaults to 1. */
   readonly weightOf?: (item: ItemOf<Args>) => number
   readonly keyOf?: (item: ItemOf<Args>, state: MetadataState) => string | undefined
   /** Equal items count as one, and get one result. */
@@ -55,7 +55,7 @@ interface Batch<Args extends BatchArgs, Result> extends Pick<
     items: readonly ItemOf<Args>[],
     context: BatchContext,
     options: NoInfer<Args[1]>,
-  ) => Decided<NoInfer<Result>[]>
+  ) => MetadataDecision<NoInfer<Result>[]>
 }
 
 /** A command whose first argument is a list of any length, with one result for each item. */
@@ -72,28 +72,28 @@ export function defineBatchCommand<Args extends BatchArgs, Result extends Comman
     let request: Pick<BatchContext, 'twice' | 'initial'> | undefined
     // With `validateOnly` nothing is written, but later chunks are still decided against the effects of earlier ones.
     let simulated: MetadataState | undefined
-    const decidePiece = (tip: MetadataState, piece: readonly ItemOf<Args>[]): Decided<Result[]> => {
+    const decidePiece = (tip: MetadataState, piece: readonly ItemOf<Args>[]): MetadataDecision<Result[]> => {
       const state = simulated ?? tip
       const context = host.contextOf(state)
-      request ??= { initial: context, twice: repeated(keyOf ? items.map((item) => keyOf(item, state)) : []) }
+      request ??= { initial: context, twice: duplicatesIn(keyOf ? items.map((item) => keyOf(item, state)) : []) }
       const { changes, response } = decide(state, piece, { ...context, ...request }, options)
       if (options?.validateOnly !== true) return { changes, response }
       simulated = changes.reduce(applyRecord, state)
       return { changes: [], response }
     }
-    return inPieces(host.timers, items, {
+    return decideInChunks(host.timers, items, {
       weightOf,
       refuse,
       decide: async (piece) => {
         const outcome = await submit(host, (state) => decidePiece(state, piece))
-        return outcome.kind === 'done' ? outcome.response : refuse(notDone(outcome), piece)
+        return outcome.kind === 'done' ? outcome.response : refuse(resultOfFailedOutcome(outcome), piece)
       },
     })
   }
   return { ...common, result: json.array(result), refuse: (error, args) => refuse(error, itemsOf(args)), run }
 }
 
-export interface Pieces<Item, Result extends CommandResult> {
+export interface ChunkedDecision<Item, Result extends CommandResult> {
   readonly weightOf: (item: Item) => number
   /** Decides synchronously, and resolves when the decision is committed. */
   readonly decide: (some: readonly Item[]) => Promise<readonly Result[]>
@@ -101,10 +101,10 @@ export interface Pieces<Item, Result extends CommandResult> {
 }
 
 /** Decides the items in chunks, one per event loop turn. Returns the results in item order. */
-export async function inPieces<Item, Result extends CommandResult>(
+export async function decideInChunks<Item, Result extends CommandResult>(
   timers: Pick<Timers, 'soon'>,
   items: readonly Item[],
-  { weightOf, decide, refuse }: Pieces<Item, Result>,
+  { weightOf, decide, refuse }: ChunkedDecision<Item, Result>,
 ): Promise<Result[]> {
   const decisions: Promise<readonly Result[]>[] = []
   for (const piece of piecesOf(items, weightOf)) {
@@ -115,7 +115,7 @@ export async function inPieces<Item, Result extends CommandResult>(
     decisions.push(decided)
   }
   const results = (await Promise.all(decisions)).flat()
-  return decisions.length === 1 ? results : oneAnswer(items, results, refuse)
+  return decisions.length === 1 ? results : reconcileChunkResults(items, results, refuse)
 }
 
 function piecesOf<Item>(items: readonly Item[], weightOf: (item: Item) => number): readonly (readonly Item[])[] {
@@ -123,7 +123,7 @@ function piecesOf<Item>(items: readonly Item[], weightOf: (item: Item) => number
   let weight = 0
   for (const item of items) {
     const own = weightOf(item)
-    if (weight > 0 && weight + own > PIECE_WEIGHT_MAX) {
+    if (weight > 0 && weight + own > CHUNK_WEIGHT_MAX) {
       pieces.push([])
       weight = 0
     }
@@ -137,10 +137,10 @@ function piecesOf<Item>(items: readonly Item[], weightOf: (item: Item) => number
  * If the controller changed between two chunks, only part of the request was applied. `NOT_CONTROLLER` would imply that nothing was,
  * and clients would resend everything, so it is replaced with a timeout.
  */
-function oneAnswer<Item, Result extends CommandResult>(
+function reconcileChunkResults<Item, Result extends CommandResult>(
   items: readonly Item[],
   results: Result[],
-  refuse: Pieces<Item, Result>['refuse'],
+  refuse: ChunkedDecision<Item, Result>['refuse'],
 ): Result[] {
   const refused = ({ errorCode }: CommandResult): boolean => errorCode === ErrorCode.NOT_CONTROLLER
   if (results.every(refused)) return results

@@ -2,7 +2,7 @@
 // downgraded. Each node tracks that time itself, across restarts (`storage/directory/level-age.ts`). The controller raises the level.
 
 import type { NodeId } from '../base/brand.ts'
-import { LEVEL_FEATURE, type LevelRange } from '../base/format-level.ts'
+import { LEVEL_FEATURE, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Clock, Host, Logger, Timer, Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isDiskError } from '../storage/files.ts'
@@ -12,13 +12,13 @@ import { nextLevel, UpgradeType } from './levels.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 
 interface Build {
-  readonly levels: LevelRange
+  readonly levels: FeatureLevelRange
   readonly version: string | null
   /** Since when, on this node's monotonic clock, that node has supported `levels.max` or a higher level. */
   readonly knownSinceMs: number
 }
 
-export interface LevelRiseOptions {
+export interface FeatureLevelUpgraderOptions {
   readonly env: {
     readonly clock: Clock
     readonly timers: Timers
@@ -31,18 +31,18 @@ export interface LevelRiseOptions {
   readonly buildOf: (node: NodeId) => Build | undefined
 }
 
-const LOOK_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 
-export class LevelRise {
-  readonly #options: LevelRiseOptions
+export class FeatureLevelUpgrader {
+  readonly #options: FeatureLevelUpgraderOptions
   #timer: Timer | undefined
   #raising = false
   #closed = false
 
   /** Polls until `close`. */
-  constructor(options: LevelRiseOptions) {
+  constructor(options: FeatureLevelUpgraderOptions) {
     this.#options = options
-    this.#look()
+    this.#checkUpgrade()
   }
 
   close(): void {
@@ -50,9 +50,9 @@ export class LevelRise {
     this.#timer?.cancel()
   }
 
-  #look(): void {
+  #checkUpgrade(): void {
     const { env, controller, nodeId, buildOf } = this.#options
-    this.#timer = env.timers.after(LOOK_MS, () => this.#look())
+    this.#timer = env.timers.after(CHECK_INTERVAL_MS, () => this.#checkUpgrade())
     const { image, knownLevels } = controller
     if (levelOf(image) >= knownLevels.max) return
     void this.#keepAge()
@@ -68,7 +68,7 @@ export class LevelRise {
 
   async #keepAge(): Promise<void> {
     try {
-      await this.#options.store.levelAge.keep()
+      await this.#options.store.levelAge.persistIfDue()
     } catch (error) {
       // If the disk is full, the next check retries. Other errors are fatal, because a write is not retried after a failed fsync (law R4).
       if (this.#closed || isDiskError(error, 'ENOSPC')) return

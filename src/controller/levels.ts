@@ -2,7 +2,7 @@
 // level, because a disconnected node may return with its old build.
 
 import type { NodeId } from '../base/brand.ts'
-import { isKnown, Level, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
+import { isLevelInRange, Level, LEVEL_FEATURE, type FeatureLevelRange, formatLevelRange } from '../base/format-level.ts'
 import { KAFKA_FEATURES } from '../base/kafka-features.ts'
 import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
@@ -11,12 +11,14 @@ import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** Returns the version and feature levels that a node reports, or undefined if it is not connected or has not reported yet. */
-export type BuildOf = (node: NodeId) => { readonly levels: LevelRange; readonly version: string | null } | undefined
+export type NodeBuildLookup = (
+  node: NodeId,
+) => { readonly levels: FeatureLevelRange; readonly version: string | null } | undefined
 
 type Nodes = Pick<MetadataImage, 'members' | 'features'>
 
 /** Returns why this level cannot be activated yet and what to do, or undefined if every node is connected and supports it. */
-export function levelObstacle({ members }: Nodes, level: number, buildOf: BuildOf): string | undefined {
+export function levelObstacle({ members }: Nodes, level: number, buildOf: NodeBuildLookup): string | undefined {
   const nodes = [...members.keys()].map((nodeId) => ({ nodeId, build: buildOf(nodeId) }))
   const away = nodes.filter(({ build }) => build === undefined).map(({ nodeId }) => nodeId)
   if (away.length > 0) {
@@ -26,15 +28,15 @@ export function levelObstacle({ members }: Nodes, level: number, buildOf: BuildO
     )
   }
   const without = nodes.flatMap(({ nodeId, build }) =>
-    build === undefined || isKnown(build.levels, level)
+    build === undefined || isLevelInRange(build.levels, level)
       ? []
-      : [`node ${nodeId} runs ${build.version ?? 'a version'} that supports ${rangeText(build.levels)}`],
+      : [`node ${nodeId} runs ${build.version ?? 'a version'} that supports ${formatLevelRange(build.levels)}`],
   )
   return without.length === 0 ? undefined : `${without.join('; ')}: install this version there first`
 }
 
 /** Returns the highest level that could be activated now, or the current level if there is none. */
-export function nextLevel(image: Nodes, own: LevelRange, buildOf: BuildOf): number {
+export function nextLevel(image: Nodes, own: FeatureLevelRange, buildOf: NodeBuildLookup): number {
   const present = levelOf(image)
   for (let level = own.max; level > present; level--) {
     if (levelObstacle(image, level, buildOf) === undefined) return level
@@ -66,7 +68,7 @@ export const featureCommands = {
 function decideUpdateFeatures(
   state: Nodes,
   updates: readonly FeatureUpdate[],
-  buildOf: BuildOf,
+  buildOf: NodeBuildLookup,
 ): Decision<MetadataRecord, CommandResult> {
   const present = levelOf(state)
   let level = present
@@ -85,7 +87,7 @@ function decideUpdateFeatures(
 function refusalOf(
   state: Nodes,
   { feature, maxVersionLevel: level, upgradeType }: FeatureUpdate,
-  buildOf: BuildOf,
+  buildOf: NodeBuildLookup,
 ): string | undefined {
   const isUpgrade = upgradeType === UpgradeType.upgrade
   const derived = KAFKA_FEATURES.find(({ name }) => name === feature)

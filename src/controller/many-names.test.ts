@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type CommandResult, ResourceType } from './commands.ts'
-import { PIECE_WEIGHT_MAX } from './in-pieces.ts'
+import { CHUNK_WEIGHT_MAX } from './in-pieces.ts'
 import { LoglessController } from './testing/logless-controller.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
@@ -48,7 +48,7 @@ test('every kind of request is decided one chunk per event loop turn', async () 
     const results = await ask()
     assert.deepEqual([results.length, results.find(({ errorCode }) => errorCode !== 0)], [COUNT, undefined], name)
     assert.ok(
-      Math.max(...commands.resultsPerTurn) <= PIECE_WEIGHT_MAX,
+      Math.max(...commands.resultsPerTurn) <= CHUNK_WEIGHT_MAX,
       `${name}: ${Math.max(...commands.resultsPerTurn)} in one turn`,
     )
   }
@@ -69,9 +69,9 @@ test('names are not compared pairwise', async () => {
 
 test('a topic created between two chunks is deleted once, although the request names it twice', async () => {
   const commands = new LoglessController()
-  const others = Array.from({ length: PIECE_WEIGHT_MAX }, (_, i) => ({ name: `t${i}` }))
+  const others = Array.from({ length: CHUNK_WEIGHT_MAX }, (_, i) => ({ name: `t${i}` }))
   const deleted = commands.deleteTopics([...others, { name: 'new' }, { name: 'new' }])
   await commands.autoCreateTopics(['new'])
-  const codes = (await deleted).slice(PIECE_WEIGHT_MAX).map(({ errorCode }) => errorCode)
+  const codes = (await deleted).slice(CHUNK_WEIGHT_MAX).map(({ errorCode }) => errorCode)
   assert.deepEqual(codes, [ErrorCode.NONE, ErrorCode.INVALID_REQUEST])
 })

@@ -1,17 +1,17 @@
 // The commands that concern a node rather than topics: its registration, its drain, its producer ids, and its view of the metadata.
 
 import { Level } from '../base/format-level.ts'
-import { firstProducerId } from '../base/producer-id-leap.ts'
+import { nextProducerIdBlockStart } from '../base/producer-id-leap.ts'
 import { json } from '../protocol/json.ts'
 import {
   type CommandResult,
   commandResult,
-  type Decided,
+  type MetadataDecision,
   defineCommand,
   defineCustomCommand,
   DONE,
   failed,
-  notDone,
+  resultOfFailedOutcome,
   RESULT_FIELDS,
 } from './commands.ts'
 import type { BrokerImage } from './metadata/metadata-image.ts'
@@ -63,7 +63,7 @@ export const nodeCommands = {
     refuse: (error) => ({ ...error, first: -1, count: 0 }),
     decide: ({ nextProducerId }, [{ usedBelow = 0 } = {}], { era }) => {
       // After an accepted loss, blocks may have been allocated that this log does not record.
-      const first = firstProducerId(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
+      const first = nextProducerIdBlockStart(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
       return {
         changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
         response: { ...DONE, first, count: PRODUCER_ID_BLOCK },
@@ -78,7 +78,7 @@ export const nodeCommands = {
     refuse: (error) => error,
     run: async ({ machine }) => {
       const outcome = await machine.read(() => DONE)
-      return outcome.kind === 'done' ? outcome.response : notDone(outcome)
+      return outcome.kind === 'done' ? outcome.response : resultOfFailedOutcome(outcome)
     },
   }),
 }
@@ -86,7 +86,7 @@ export const nodeCommands = {
 function decideRegistration(
   { brokers, members, removedMembers }: MetadataState,
   broker: BrokerImage,
-): Decided<CommandResult> {
+): MetadataDecision<CommandResult> {
   if (removedMembers.has(broker.nodeId)) {
     const response = failed('BROKER_ID_NOT_REGISTERED', `Node ${broker.nodeId} has been removed.`)
     return { changes: [], response }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { place, type PlacementNode } from './placement.ts'
+import { placeReplicas, type PlacementNode } from './placement.ts'
 
 const node = (nodeId: number, rack: string | null = null, up = true): PlacementNode => ({
   nodeId: asNodeId(nodeId),
@@ -15,7 +15,7 @@ function assignmentsOf(
   nodes: readonly PlacementNode[],
   options: { from?: number; count: number; replicationFactor: number },
 ): readonly (readonly number[])[] {
-  const placed = place(nodes, { from: 0, ...options })
+  const placed = placeReplicas(nodes, { from: 0, ...options })
   assert.ok(placed.ok)
   return placed.assignments
 }
@@ -81,7 +81,7 @@ test('if too few nodes are up for all replicas, the nodes that are up get as man
 })
 
 test('a replication factor above the node count is rejected, and the error gives both numbers', () => {
-  const placed = place([node(1), node(2)], { from: 0, count: 1, replicationFactor: 3 })
+  const placed = placeReplicas([node(1), node(2)], { from: 0, count: 1, replicationFactor: 3 })
   assert.ok(!placed.ok)
   assert.match(placed.error.errorMessage ?? '', /3 time.*2 nodes/)
 })

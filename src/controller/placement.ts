@@ -51,7 +51,7 @@ export const oddQuorumSize = (machines: number): number => (machines >= 5 ? 5 : 
  * nodes share the load of a failed node. Two replicas of a partition never share a machine, and share a rack only if there are too
  * few racks. `from` is the number of partitions placed before.
  */
-export function place(
+export function placeReplicas(
   nodes: readonly PlacementNode[],
   { from, count, replicationFactor }: { from: number; count: number; replicationFactor: number },
 ): Placement {

@@ -1,7 +1,7 @@
 // Validates enabling and disabling tiered storage for a topic.
 
 import type { ConfigTexts } from '../base/config/resolve.ts'
-import { TIERING_CONFIGS, tieredProblem, untieredProblem } from '../base/config/tiered-topics.ts'
+import { TIERING_CONFIGS, enableTieringProblem, disableTieringProblem } from '../base/config/tiered-topics.ts'
 import { type TopicConfigs, topicConfigs } from '../base/config/topic-configs.ts'
 import { parseConfig } from '../base/config/parse.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
@@ -38,11 +38,11 @@ export function tieringProblem(
   if (!touches || !(was || is)) return undefined
   const texts = [...after].flatMap(([name, text]) => (text === null ? [] : [[name, text] as const]))
   const configs = inForce(new Map(texts))
-  if (!is) return untieredProblem(configs)
+  if (!is) return disableTieringProblem(configs)
   if (isInternal) return 'remote.storage.enable: internal topics cannot be tiered'
   if (!was && !hasObjectStore) return NO_STORE
   if (!was && levelOf(state) < Level.TIERS) return TOO_EARLY
-  return tieredProblem(configs)
+  return enableTieringProblem(configs)
 }
 
 const NO_STORE =

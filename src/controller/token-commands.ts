@@ -3,12 +3,12 @@
 import { LONG_MAX } from '../base/config/definition.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
-import { belongsTo, type DelegationToken } from '../security/delegation-token.ts'
+import { isTokenOwnerOrRenewer, type DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
 import {
   type CommandContext,
   commandResult,
-  type Decided,
+  type MetadataDecision,
   defineCommand,
   DONE,
   failed,
@@ -44,7 +44,7 @@ const delegationToken: json.Type<DelegationToken> = json.object({
 
 /** `token` is the token after the change; null on an error. */
 const tokenResult = json.object({ ...RESULT_FIELDS, token: json.nullable(delegationToken) })
-type TokenDecision = Decided<json.Infer<typeof tokenResult>>
+type TokenDecision = MetadataDecision<json.Infer<typeof tokenResult>>
 
 const LENGTH_MAX = 1000
 const RENEWERS_MAX = 100
@@ -62,7 +62,7 @@ const kept = (token: DelegationToken): TokenDecision => {
 }
 
 /** Returns the records that delete these tokens. */
-export const goneRecords = (tokens: Iterable<DelegationToken>): MetadataRecord[] =>
+export const tokenDeletionRecords = (tokens: Iterable<DelegationToken>): MetadataRecord[] =>
   Array.from(tokens, ({ id }) => ({ type: 'delegationToken', id, token: null }))
 
 export const tokenCommands = {
@@ -87,7 +87,7 @@ export const tokenCommands = {
     refuse: (error) => error,
     decide: ({ delegationTokens }, _args, { nowMs }) => {
       const expired = [...delegationTokens.values()].filter(({ expiresMs }) => expiresMs <= nowMs)
-      return { changes: goneRecords(expired), response: DONE }
+      return { changes: tokenDeletionRecords(expired), response: DONE }
     },
   }),
 }
@@ -133,13 +133,13 @@ function decideChangeToken(
   const token = state.delegationTokens.get(id)
   if (token === undefined) return refused('DELEGATION_TOKEN_NOT_FOUND', 'There is no such token.')
   if (token.expiresMs <= nowMs) return refused('DELEGATION_TOKEN_EXPIRED', 'The token has expired.')
-  if (!belongsTo(token, by)) {
+  if (!isTokenOwnerOrRenewer(token, by)) {
     return refused('DELEGATION_TOKEN_OWNER_MISMATCH', 'The token belongs to somebody else.')
   }
   if (asked.change === 'expire') {
     if (asked.afterMs < 0) {
       const ended = { ...token, expiresMs: nowMs }
-      return { changes: goneRecords([token]), response: { ...DONE, token: ended } }
+      return { changes: tokenDeletionRecords([token]), response: { ...DONE, token: ended } }
     }
     return kept({ ...token, expiresMs: Math.min(token.endsMs, nowMs + asked.afterMs) })
   }

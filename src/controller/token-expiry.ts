@@ -17,23 +17,23 @@ export class TokenExpiry {
   /** Polls until `close`. */
   constructor(options: TokenExpiryOptions) {
     this.#options = options
-    this.#wait()
+    this.#scheduleCheck()
   }
 
   close(): void {
     this.#timer?.cancel()
   }
 
-  #wait(): void {
+  #scheduleCheck(): void {
     const { env, controller } = this.#options
     const everyMs = controller.brokerConfigs()['delegation.token.expiry.check.interval.ms']
     this.#timer = env.timers.after(Math.min(everyMs, TIMER_MS_MAX), () => {
-      this.#look()
-      this.#wait()
+      this.#dropExpired()
+      this.#scheduleCheck()
     })
   }
 
-  #look(): void {
+  #dropExpired(): void {
     const { env, nodeId, controller } = this.#options
     if (controller.controllerId !== nodeId) return
     const nowMs = env.clock.nowMs()

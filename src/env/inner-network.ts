@@ -90,7 +90,7 @@ class InnerConnection implements Connection {
   /** True once closing has begun: further writes are ignored and incoming data is dropped. */
   #ending = false
   #closed = false
-  #told = false
+  #closeNotified = false
 
   constructor(timers: Timers, local: NetAddress, remote: NetAddress) {
     this.#timers = timers
@@ -106,7 +106,7 @@ class InnerConnection implements Connection {
   start(handlers: ConnectionHandlers): void {
     assert(this.#handlers === undefined, 'a connection is started once')
     this.#handlers = handlers
-    if (this.#closed) this.#timers.soon(() => this.#tellClosed())
+    if (this.#closed) this.#timers.soon(() => this.#notifyClosed())
     else this.#other.#pumpSoon()
   }
 
@@ -205,13 +205,13 @@ class InnerConnection implements Connection {
       side.#closed = true
       side.#ending = true
       side.#drop()
-      side.#tellClosed()
+      side.#notifyClosed()
     }
   }
 
-  #tellClosed(): void {
-    if (this.#told || this.#handlers === undefined) return
-    this.#told = true
+  #notifyClosed(): void {
+    if (this.#closeNotified || this.#handlers === undefined) return
+    this.#closeNotified = true
     this.#handlers.onClose()
   }
 }

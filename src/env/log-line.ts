@@ -1,6 +1,6 @@
 // The human-readable log line format, shared by the real logger and the simulated one.
 
-import { visibleText } from '../base/visible-text.ts'
+import { escapeControlCharacters } from '../base/visible-text.ts'
 import type { LogFields, LogLevel } from './env.ts'
 
 export function formatLine(time: string, level: LogLevel, message: string, fields: LogFields): string {
@@ -14,6 +14,6 @@ export function formatLine(time: string, level: LogLevel, message: string, field
 
 function formatValue(value: string | number | boolean | null): string {
   if (typeof value !== 'string') return String(value)
-  const isPlain = value !== '' && !/[\s"=]/.test(value) && visibleText(value) === value
-  return isPlain ? value : visibleText(JSON.stringify(value))
+  const isPlain = value !== '' && !/[\s"=]/.test(value) && escapeControlCharacters(value) === value
+  return isPlain ? value : escapeControlCharacters(JSON.stringify(value))
 }

@@ -3,7 +3,7 @@
 
 import type { Timers } from './env.ts'
 
-const PATIENCE_MS = 250
+const REFRESH_TIMEOUT_MS = 250
 
 export class Measured<Value> {
   readonly #timers: Timers
@@ -26,7 +26,7 @@ export class Measured<Value> {
   refresh(): Promise<void> {
     const measuring = (this.#measuring ??= this.#run())
     return new Promise((resolve) => {
-      const patience = this.#timers.after(PATIENCE_MS, resolve)
+      const patience = this.#timers.after(REFRESH_TIMEOUT_MS, resolve)
       void measuring.then(() => {
         patience.cancel()
         resolve()

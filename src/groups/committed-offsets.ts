@@ -9,7 +9,7 @@ export interface CommittedEntry {
 }
 
 /** Whether an offset's topic has been deleted. `id` is the topic id at commit time, or undefined if unknown. */
-export type IsGone = (topic: string, id: string | undefined) => boolean
+export type IsTopicDeleted = (topic: string, id: string | undefined) => boolean
 
 export class CommittedOffsets {
   /** Offsets by group, topic and partition. Invariant: no inner map is empty. */

@@ -9,7 +9,7 @@ import { GroupError } from './group-batch.ts'
  * Returns undefined if the feature level is active. UNSUPPORTED_VERSION is fatal to most clients, so it is never based on stale
  * metadata.
  */
-export async function checkLevel(
+export async function checkGroupFeatureLevel(
   metadata: GroupMetadataPort,
   level: number,
   feature: string,

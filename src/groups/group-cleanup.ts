@@ -2,7 +2,7 @@
 // that have neither members nor offsets.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CommittedEntry, IsGone } from './committed-offsets.ts'
+import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
 import type { Group } from './group.ts'
 import type { GroupHost } from './group-host.ts'
 import { topicIdOf } from './group-records.ts'
@@ -11,13 +11,13 @@ import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 const CATCH_UP_RETRY_MS = 1_000
 const DROP_RETRY_MS = 10_000
-/** Half of what `appendInPieces` puts in one batch, so that a group's tombstones are rarely split. */
+/** Half of what `appendInBatches` puts in one batch, so that a group's tombstones are rarely split. */
 const FLUSH_RECORDS = 500
 
 export class GroupCleanup {
   readonly #host: GroupHost
   /** True while a retry is scheduled. One retry covers all deleted topics. */
-  #dropsAgain = false
+  #isRetryScheduled = false
 
   constructor(host: GroupHost) {
     this.#host = host
@@ -25,35 +25,35 @@ export class GroupCleanup {
 
   /** Called when this node becomes the partition's coordinator. */
   start(): void {
-    const { configs, shard } = this.#host
-    this.#dropsAgain = false
-    this.#dropOutlived()
-    shard.every(
+    const { configs, coordinatorPartition } = this.#host
+    this.#isRetryScheduled = false
+    this.#startDropDeleted()
+    coordinatorPartition.every(
       () => configs()['offsets.retention.check.interval.ms'],
       () => this.#expire(),
     )
   }
 
   /** Deletes the offsets of deleted topics, checking only `names` if given. OffsetFetch may see them until the tombstones commit. */
-  dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
-    const { shard, groups, offsets } = this.#host
-    if (shard.serving === undefined) return
+  dropTopics(isGone: IsTopicDeleted, names?: ReadonlySet<string>): void {
+    const { coordinatorPartition, groups, offsets } = this.#host
+    if (coordinatorPartition.serving === undefined) return
     const records = [...groups.keys()].flatMap((groupId) =>
       [...offsets.latest(groupId, names)]
         .filter(({ topic, entry }) => isGone(topic, topicIdOf(entry)))
         .map((key) => offsetTombstone(groupId, key)),
     )
-    if (shard.appendInPieces(records)) return
+    if (coordinatorPartition.appendInBatches(records)) return
     // The disk is full or overloaded, so retry later.
-    if (this.#dropsAgain) return
-    this.#dropsAgain = true
-    shard.after(DROP_RETRY_MS, () => {
-      this.#dropsAgain = false
-      this.#dropOutlived()
+    if (this.#isRetryScheduled) return
+    this.#isRetryScheduled = true
+    coordinatorPartition.after(DROP_RETRY_MS, () => {
+      this.#isRetryScheduled = false
+      this.#startDropDeleted()
     })
   }
 
-  #dropOutlived(): void {
+  #startDropDeleted(): void {
     this.#dropDeleted().catch((error: unknown) => {
       this.#host.env.host.fatal('offsets of deleted topics could not be removed', error)
     })
@@ -65,11 +65,11 @@ export class GroupCleanup {
    * deleted.
    */
   async #dropDeleted(): Promise<void> {
-    const { metadata, shard } = this.#host
-    const epoch = shard.serving
+    const { metadata, coordinatorPartition } = this.#host
+    const epoch = coordinatorPartition.serving
     const caughtUp = await metadata.caughtUp()
-    if (shard.serving !== epoch) return
-    if (!caughtUp) return shard.after(CATCH_UP_RETRY_MS, () => this.#dropOutlived())
+    if (coordinatorPartition.serving !== epoch) return
+    if (!caughtUp) return coordinatorPartition.after(CATCH_UP_RETRY_MS, () => this.#startDropDeleted())
     this.#host.isMetadataCurrent = true
     const isMissing = (topic: string): boolean => metadata.partitionCount(topic) === undefined
     this.dropTopics((topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)))
@@ -77,11 +77,11 @@ export class GroupCleanup {
 
   /** Deletes expired offsets and groups. Skips those with a pending commit, because the tombstone would delete that too. */
   #expire(): void {
-    const { shard, groups, offsets } = this.#host
+    const { coordinatorPartition, groups, offsets } = this.#host
     const records: OffsetsTopicRecord[] = []
     const deleted: Group[] = []
     const flush = (): boolean => {
-      if (!shard.appendInPieces(records.splice(0))) return false
+      if (!coordinatorPartition.appendInBatches(records.splice(0))) return false
       for (const group of deleted.splice(0)) this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
       return true
     }

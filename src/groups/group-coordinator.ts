@@ -7,8 +7,12 @@ import { type Route, PartitionRouter } from '../replicated-log/partition-router.
 import { ClassicGroup } from './classic/classic-group.ts'
 import { failedJoin, failedSync } from './classic/classic-member.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
-import type { CommittedEntry, IsGone } from './committed-offsets.ts'
-import { type ConsumerGroupDescription, describeConsumerGroup, undescribedConsumerGroup } from './consumer/describe.ts'
+import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
+import {
+  type ConsumerGroupDescription,
+  describeConsumerGroup,
+  consumerGroupDescribeError,
+} from './consumer/describe.ts'
 import type { Group } from './group.ts'
 import type {
   DeleteGroupsRequest,
@@ -53,14 +57,14 @@ const GROUP_NOT_FOUND_SINCE = 6
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   readonly #options: GroupCoordinatorOptions
   readonly #bounds: BoundLog
-  readonly #shards: PartitionRouter<OffsetsPartition>
+  readonly #router: PartitionRouter<OffsetsPartition>
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
     this.#bounds = new BoundLog(options.env)
     const { env, metadata } = options
     const mayAddGroup = (): boolean => this.#mayAddGroup()
-    this.#shards = new PartitionRouter({
+    this.#router = new PartitionRouter({
       log: env.log,
       open: (log) => new OffsetsPartition({ ...options, log, mayAddGroup }),
       topic: {
@@ -73,11 +77,11 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   addPartition(partition: number, log: ReplicatedLog): void {
-    this.#shards.add(partition, log)
+    this.#router.add(partition, log)
   }
 
   removePartition(partition: number): void {
-    this.#shards.remove(partition)
+    this.#router.remove(partition)
   }
 
   #mayAddGroup(): boolean {
@@ -90,32 +94,32 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   onTopicsDeleted(...[topics]: Parameters<GroupCoordinatorControl['onTopicsDeleted']>): void {
     const gone = new Map(topics.map(({ name, id }) => [name, id]))
     // Keep offsets committed for a newer topic of the same name, which this node may not know yet.
-    const isGone: IsGone = (topic, id) => gone.has(topic) && (id ?? gone.get(topic)) === gone.get(topic)
+    const isGone: IsTopicDeleted = (topic, id) => gone.has(topic) && (id ?? gone.get(topic)) === gone.get(topic)
     const names = new Set(gone.keys())
-    for (const shard of this.#shards.all()) shard.dropTopics(isGone, names)
+    for (const offsetsPartition of this.#router.all()) offsetsPartition.dropTopics(isGone, names)
   }
 
   /** Yields the groups that this node coordinates, with their committed offsets. */
-  *coordinated(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedEntry> }> {
-    for (const shard of this.#shards.all()) {
-      if (shard.unavailable !== ErrorCode.NONE) continue
-      for (const group of shard.host.groups.values()) {
-        yield { group, committed: shard.offsets.committed.of(group.groupId) }
+  *coordinatedGroups(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedEntry> }> {
+    for (const offsetsPartition of this.#router.all()) {
+      if (offsetsPartition.unavailable !== ErrorCode.NONE) continue
+      for (const group of offsetsPartition.host.groups.values()) {
+        yield { group, committed: offsetsPartition.offsets.committed.of(group.groupId) }
       }
     }
   }
 
   close(): void {
-    this.#shards.close()
+    this.#router.close()
   }
 
   findCoordinator(groupId: string): ReturnType<GroupCoordinatorControl['findCoordinator']> {
-    return this.#shards.find(groupId)
+    return this.#router.find(groupId)
   }
 
   route(groupId: string): Route<OffsetsPartition> {
-    if (groupId !== '') return this.#shards.route(groupId)
-    return { shard: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
+    if (groupId !== '') return this.#router.route(groupId)
+    return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
   }
 
   async joinGroup(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
@@ -133,43 +137,43 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     if (timeoutMs < configs['group.min.session.timeout.ms'] || timeoutMs > configs['group.max.session.timeout.ms']) {
       return fail(ErrorCode.INVALID_SESSION_TIMEOUT)
     }
-    const { shard, errorCode } = this.#shards.route(request.groupId)
-    return shard?.classicProtocol(request.groupId).join(request, context) ?? fail(errorCode)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.#router.route(request.groupId)
+    return offsetsPartition?.classicProtocol(request.groupId).join(request, context) ?? fail(errorCode)
   }
 
   syncGroup(request: SyncGroupRequest, _context: GroupRequestContext): Promise<SyncGroupResponse> {
-    const { shard, errorCode } = this.route(request.groupId)
-    if (shard === undefined) return Promise.resolve({ ...failedSync(), errorCode })
-    return shard.classicProtocol(request.groupId).sync(request)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.route(request.groupId)
+    if (offsetsPartition === undefined) return Promise.resolve({ ...failedSync(), errorCode })
+    return offsetsPartition.classicProtocol(request.groupId).sync(request)
   }
 
   async heartbeat(request: HeartbeatRequest, _context: GroupRequestContext): Promise<HeartbeatResponse> {
-    const { shard, errorCode } = this.route(request.groupId)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.route(request.groupId)
     // As in Kafka, heartbeats succeed while the group is loading.
     if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) return { errorCode: ErrorCode.NONE }
-    if (shard === undefined) return { errorCode }
-    return { errorCode: await shard.classicProtocol(request.groupId).heartbeat(request) }
+    if (offsetsPartition === undefined) return { errorCode }
+    return { errorCode: await offsetsPartition.classicProtocol(request.groupId).heartbeat(request) }
   }
 
   async leaveGroup(
     { groupId, memberId, members }: LeaveGroupRequest,
     { apiVersion }: GroupRequestContext,
   ): Promise<LeaveGroupResponse> {
-    const { shard, errorCode } = this.route(groupId)
-    if (shard === undefined) return { errorCode }
-    const protocol = shard.classicProtocol(groupId)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.route(groupId)
+    if (offsetsPartition === undefined) return { errorCode }
+    const protocol = offsetsPartition.classicProtocol(groupId)
     if (apiVersion >= LEAVE_BATCH_SINCE) return protocol.leave(groupId, members)
     const left = await protocol.leave(groupId, [{ memberId, groupInstanceId: null, reason: null }])
     return { errorCode: left.members[0]?.errorCode ?? left.errorCode }
   }
 
   offsetCommit(request: OffsetCommitRequest, context: GroupRequestContext): Promise<OffsetCommitResponse> {
-    const routeOf = () => this.#shards.route(request.groupId)
+    const routeOf = () => this.#router.route(request.groupId)
     return commitGroupOffsets(routeOf, request, context, this.#options)
   }
 
   offsetFetch(request: OffsetFetchRequest, context: GroupRequestContext): Promise<OffsetFetchResponse> {
-    const routeOf = (groupId: string) => this.#shards.route(groupId)
+    const routeOf = (groupId: string) => this.#router.route(groupId)
     return fetchOffsets(routeOf, request, context, this.#options.metadata)
   }
 
@@ -177,14 +181,14 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     { statesFilter, typesFilter }: ListGroupsRequest,
     _context: GroupRequestContext,
   ): Promise<ListGroupsResponse> {
-    const shards = [...this.#shards.all()]
-    const confirmed = await Promise.all(shards.map((shard) => shard.confirm()))
-    const failed = shards
-      .map(({ unavailable }, i) => whyNotListed(confirmed[i]!, unavailable))
+    const offsetsPartitions = [...this.#router.all()]
+    const confirmed = await Promise.all(offsetsPartitions.map((offsetsPartition) => offsetsPartition.confirm()))
+    const failed = offsetsPartitions
+      .map(({ unavailable }, i) => listGroupsError(confirmed[i]!, unavailable))
       .find((error) => error !== ErrorCode.NONE)
     if (failed !== undefined) return { errorCode: failed, groups: [] }
-    const groups = shards.flatMap((shard) => [...shard.host.groups.values()])
-    return { errorCode: ErrorCode.NONE, groups: listed(groups, { statesFilter, typesFilter }) }
+    const groups = offsetsPartitions.flatMap((offsetsPartition) => [...offsetsPartition.host.groups.values()])
+    return { errorCode: ErrorCode.NONE, groups: filterGroups(groups, { statesFilter, typesFilter }) }
   }
 
   async describeGroups(request: DescribeGroupsRequest, context: GroupRequestContext): Promise<DescribeGroupsResponse> {
@@ -193,12 +197,12 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   async #describe(groupId: string, { apiVersion }: GroupRequestContext): Promise<GroupDescription> {
-    const { shard, errorCode } = this.#shards.route(groupId)
-    const confirmed = (await shard?.confirm()) ?? errorCode
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.#router.route(groupId)
+    const confirmed = (await offsetsPartition?.confirm()) ?? errorCode
     // The coordinator may have resigned, and unloaded its groups, since its leadership was confirmed.
-    const error = confirmed === ErrorCode.NONE ? (shard?.unavailable ?? errorCode) : confirmed
+    const error = confirmed === ErrorCode.NONE ? (offsetsPartition?.unavailable ?? errorCode) : confirmed
     if (error !== ErrorCode.NONE) return describeClassicGroup(groupId, undefined, { errorCode: error })
-    const group = shard?.group(groupId)
+    const group = offsetsPartition?.group(groupId)
     const classic = group instanceof ClassicGroup ? group : undefined
     if (classic !== undefined || apiVersion < GROUP_NOT_FOUND_SINCE) {
       return describeClassicGroup(groupId, classic, { errorCode: ErrorCode.NONE })
@@ -210,9 +214,9 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   async describeConsumerGroup(groupId: string): Promise<ConsumerGroupDescription> {
-    const { shard, errorCode } = this.route(groupId)
-    if (shard === undefined) return undescribedConsumerGroup(groupId, new GroupError(errorCode))
-    return describeConsumerGroup(shard.host, groupId)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.route(groupId)
+    if (offsetsPartition === undefined) return consumerGroupDescribeError(groupId, new GroupError(errorCode))
+    return describeConsumerGroup(offsetsPartition.host, groupId)
   }
 
   async deleteGroups(
@@ -220,8 +224,8 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     _context: GroupRequestContext,
   ): Promise<DeleteGroupsResponse> {
     const results = [...new Set(groupsNames)].map(async (groupId) => {
-      const { shard, errorCode } = this.#shards.route(groupId)
-      return { groupId, errorCode: shard === undefined ? errorCode : await shard.delete(groupId) }
+      const { coordinatorPartition: offsetsPartition, errorCode } = this.#router.route(groupId)
+      return { groupId, errorCode: offsetsPartition === undefined ? errorCode : await offsetsPartition.delete(groupId) }
     })
     return { results: await Promise.all(results) }
   }
@@ -232,13 +236,13 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   #groupCount(): number {
     let count = 0
-    for (const shard of this.#shards.all()) count += shard.host.groups.size
+    for (const offsetsPartition of this.#router.all()) count += offsetsPartition.host.groups.size
     return count
   }
 }
 
 /** Applies the ListGroups filters. As in Kafka, they ignore case, and an empty filter matches everything. */
-function listed(
+function filterGroups(
   groups: readonly Group[],
   { statesFilter, typesFilter }: ListGroupsRequest,
 ): ListGroupsResponse['groups'] {
@@ -259,7 +263,7 @@ function listed(
  * Returns NONE if the partition's groups are loaded here or belong to another node. A partition that moved while the others were
  * being confirmed may be missing from every node's list, so it yields an error.
  */
-function whyNotListed(confirmed: ErrorCode, now: ErrorCode): ErrorCode {
+function listGroupsError(confirmed: ErrorCode, now: ErrorCode): ErrorCode {
   if (confirmed === now && now === ErrorCode.NOT_COORDINATOR) return ErrorCode.NONE
   if (confirmed !== ErrorCode.NONE && confirmed !== ErrorCode.NOT_COORDINATOR) return confirmed
   return confirmed === now ? ErrorCode.NONE : ErrorCode.COORDINATOR_NOT_AVAILABLE

@@ -7,13 +7,13 @@ import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupBatch, GroupError } from './group-batch.ts'
-import type { OffsetOperations } from './offset-operations.ts'
+import type { GroupOffsetStore } from './offset-operations.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
 export interface GroupHostOptions extends GroupCoordinatorOptions {
-  readonly shard: CoordinatorPartition<OffsetsTopicRecord>
+  readonly coordinatorPartition: CoordinatorPartition<OffsetsTopicRecord>
   readonly stored: StoredGroups
-  readonly offsets: OffsetOperations
+  readonly offsets: GroupOffsetStore
   /** Whether the node may coordinate one more group. */
   readonly mayAddGroup: () => boolean
 }
@@ -23,9 +23,9 @@ export class GroupHost {
   readonly configs: GroupHostOptions['configs']
   readonly metadata: GroupHostOptions['metadata']
   readonly shareState: GroupHostOptions['shareState']
-  readonly shard: GroupHostOptions['shard']
+  readonly coordinatorPartition: GroupHostOptions['coordinatorPartition']
   readonly stored: StoredGroups
-  readonly offsets: OffsetOperations
+  readonly offsets: GroupOffsetStore
   readonly mayAddGroup: () => boolean
   readonly classic: ClassicGroups
   /** True once this node's metadata is at least as new as any that an earlier coordinator acted on. */
@@ -38,7 +38,7 @@ export class GroupHost {
     this.configs = options.configs
     this.metadata = options.metadata
     this.shareState = options.shareState
-    this.shard = options.shard
+    this.coordinatorPartition = options.coordinatorPartition
     this.stored = options.stored
     this.offsets = options.offsets
     this.mayAddGroup = options.mayAddGroup
@@ -70,10 +70,11 @@ export class GroupHost {
     groupId: string,
     decide: (batch: GroupBatch) => Response | GroupError,
   ): Promise<Response | GroupError> {
-    if (this.shard.unavailable !== ErrorCode.NONE) return new GroupError(this.shard.unavailable)
+    if (this.coordinatorPartition.unavailable !== ErrorCode.NONE)
+      return new GroupError(this.coordinatorPartition.unavailable)
     const before = this.#groups.get(groupId)
     const batch = new GroupBatch(before)
-    let response = undoneOnThrow(batch, () => decide(batch))
+    let response = rollBackOnThrow(batch, () => decide(batch))
     const isNew = before === undefined && batch.group !== undefined
     if (!(response instanceof GroupError) && isNew && !this.mayAddGroup()) {
       const message = 'The coordinator has reached its limit of groups (chronik.groups.max).'
@@ -82,7 +83,7 @@ export class GroupHost {
     if (response instanceof GroupError) {
       batch.rollBack()
       // A deposed coordinator must not fence a member, or deny that a group exists.
-      const error = (await this.shard.flushed(groupId)) || (await this.shard.confirm())
+      const error = (await this.coordinatorPartition.flushed(groupId)) || (await this.coordinatorPartition.confirm())
       return error === ErrorCode.NONE ? response : new GroupError(error)
     }
     const error = await this.#append(groupId, batch)
@@ -94,29 +95,31 @@ export class GroupHost {
     groupId: string,
     answer: (group: Group | undefined) => Response | GroupError,
   ): Promise<Response | GroupError> {
-    const unconfirmed = (await this.shard.confirm()) || this.shard.unavailable
+    const unconfirmed = (await this.coordinatorPartition.confirm()) || this.coordinatorPartition.unavailable
     if (unconfirmed !== ErrorCode.NONE) return new GroupError(unconfirmed)
     const response = answer(this.#groups.get(groupId))
-    const error = await this.shard.flushed(groupId)
+    const error = await this.coordinatorPartition.flushed(groupId)
     return error === ErrorCode.NONE ? response : new GroupError(error)
   }
 
   #append(groupId: string, batch: GroupBatch): Promise<ErrorCode> {
     const { records, group } = batch
     const write =
-      records.length === 0 ? undefined : undoneOnThrow(batch, () => this.shard.append(records, { key: groupId }))
+      records.length === 0
+        ? undefined
+        : rollBackOnThrow(batch, () => this.coordinatorPartition.append(records, { key: groupId }))
     if (write?.accepted === false) {
       batch.rollBack()
-    } else if (this.shard.serving !== undefined) {
+    } else if (this.coordinatorPartition.serving !== undefined) {
       if (group !== undefined && group !== this.#groups.get(groupId)) this.add(group)
       batch.runEffects()
     }
-    return write?.settled ?? this.shard.flushed(groupId)
+    return write?.settled ?? this.coordinatorPartition.flushed(groupId)
   }
 }
 
 /** Rolls the batch back if `run` throws (say, on a string too long to encode), so that the group never gets ahead of the log. */
-function undoneOnThrow<Result>(batch: GroupBatch, run: () => Result): Result {
+function rollBackOnThrow<Result>(batch: GroupBatch, run: () => Result): Result {
   try {
     return run()
   } catch (error) {

@@ -9,14 +9,14 @@ const GROUPS_PER_TURN = 200
 /** `lagOf` returns an offset's lag in a partition, whichever node leads it, or undefined if it is unknown. */
 export function declareGroupMetrics(
   metrics: Metrics,
-  coordinator: Pick<GroupCoordinator, 'coordinated'>,
+  coordinator: Pick<GroupCoordinator, 'coordinatedGroups'>,
   lagOf: (topic: string, partition: number, offset: number) => number | undefined,
 ): void {
   metrics.readEach(
     'gauge',
     { name: 'chronik_group_members', help: 'Members of a consumer group', labels: ['group'] },
     function* () {
-      for (const { group } of coordinator.coordinated()) {
+      for (const { group } of coordinator.coordinatedGroups()) {
         yield { labels: [group.groupId], value: group.memberCount }
       }
     },
@@ -29,7 +29,7 @@ export function declareGroupMetrics(
       labels: ['group', 'state'],
     },
     function* () {
-      for (const { group } of coordinator.coordinated()) {
+      for (const { group } of coordinator.coordinatedGroups()) {
         yield { labels: [group.groupId, group.state], value: 1 }
       }
     },
@@ -42,7 +42,7 @@ export function declareGroupMetrics(
       labels: ['group', 'type'],
     },
     function* () {
-      for (const { group } of coordinator.coordinated()) {
+      for (const { group } of coordinator.coordinatedGroups()) {
         yield { labels: [group.groupId, group.type], value: group.epoch }
       }
     },
@@ -56,7 +56,7 @@ export function declareGroupMetrics(
     },
     function* () {
       let seen = 0
-      for (const { group, committed } of coordinator.coordinated()) {
+      for (const { group, committed } of coordinator.coordinatedGroups()) {
         for (const { topic, partition, entry } of committed) {
           const value = lagOf(topic, partition, entry.offset)
           if (value === undefined) continue

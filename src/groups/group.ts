@@ -20,7 +20,7 @@ import type { OffsetsTopicRecord } from './stored-groups.ts'
 export type GroupType = 'classic' | 'consumer' | 'share'
 
 /** The identity that a client presents with an offset commit. */
-export interface CommitClaim {
+export interface CommitterIdentity {
   readonly memberId: string
   readonly groupInstanceId: string | null
   /** Negative for an admin tool, or for a consumer with manual partition assignment. */
@@ -48,7 +48,7 @@ export interface Group {
   readonly classicProtocol?: ClassicProtocol
 
   /** Returns NONE if the offsets may be committed. Called in the same event loop turn as the append. */
-  checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode
+  checkCommit(claim: CommitterIdentity, offsets: readonly OffsetRecord[]): ErrorCode
   /** Returns NONE if OffsetFetch may proceed. For a non-member, the member id is null and the epoch is negative. */
   checkFetch(memberId: string | null, memberEpoch: number): ErrorCode
   /** Returns NONE if OffsetDelete may delete the offsets of topics that the group does not subscribe to. */

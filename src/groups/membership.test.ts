@@ -7,7 +7,7 @@ import { bytesOf, GroupRig, subscription, textOf } from './testing/group-rig.ts'
 
 /** Creates a stable group of `size` members. Each member's assignment is its own id. */
 async function stableGroup(rig: GroupRig, size: number) {
-  const joins = await rig.form(...Array.from({ length: size }, () => rig.enter()))
+  const joins = await rig.form(...Array.from({ length: size }, () => rig.joinWithNewId()))
   const leader = joins.find(({ leader: id, memberId }) => id === memberId)
   assert.ok(leader)
   const { generationId } = leader
@@ -37,9 +37,9 @@ test('a first join gets MEMBER_ID_REQUIRED from version 4 on, but not before', a
 test('a group forms after the initial delay, which further members extend', async () => {
   const rig = new GroupRig()
   let formed = 0
-  void rig.enter().then(() => formed++)
+  void rig.joinWithNewId().then(() => formed++)
   await rig.time.advance(2_900)
-  void rig.enter().then(() => formed++)
+  void rig.joinWithNewId().then(() => formed++)
   await rig.time.advance(3_000)
   assert.equal(formed, 0)
   await rig.time.advance(200)
@@ -48,7 +48,7 @@ test('a group forms after the initial delay, which further members extend', asyn
 
 test('the leader gets the member list, and the other members only the leader id', async () => {
   const rig = new GroupRig()
-  const joins = await rig.form(rig.enter(), rig.enter(), rig.enter())
+  const joins = await rig.form(rig.joinWithNewId(), rig.joinWithNewId(), rig.joinWithNewId())
   const leaders = joins.filter(({ leader, memberId }) => leader === memberId)
   assert.equal(leaders.length, 1)
   const members = leaders[0]?.members.map(({ memberId }) => memberId).toSorted()
@@ -64,9 +64,9 @@ test('the protocol with the most votes among those that all support is chosen', 
   const rig = new GroupRig()
   const supports = (...names: string[]) => ({ protocols: names.map((name) => ({ name, metadata: bytesOf(name) })) })
   const joins = await rig.form(
-    rig.enter(supports('a', 'b', 'c')),
-    rig.enter(supports('d', 'b', 'c')),
-    rig.enter(supports('c', 'b')),
+    rig.joinWithNewId(supports('a', 'b', 'c')),
+    rig.joinWithNewId(supports('d', 'b', 'c')),
+    rig.joinWithNewId(supports('c', 'b')),
   )
   assert.deepEqual(
     joins.map(({ protocolName }) => protocolName),
@@ -106,7 +106,7 @@ test('the node coordinates at most chronik.groups.max groups', async () => {
 
 test('SyncGroup responds only after the assignment is committed', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   rig.log.autoCommit = false
   const { memberId } = one
@@ -127,7 +127,7 @@ test('SyncGroup responds only after the assignment is committed', async () => {
 test('an assignment write that is rejected or has an unknown outcome starts a rebalance', async () => {
   for (const refuse of [true, false]) {
     const rig = new GroupRig()
-    const [one] = await rig.form(rig.enter())
+    const [one] = await rig.form(rig.joinWithNewId())
     assert.ok(one)
     const { memberId } = one
     if (refuse) rig.log.refuseWith = 'storage-full'
@@ -153,7 +153,7 @@ test('a write that times out is reported to the member as an unknown outcome', a
 
 test('SyncGroup is rejected for unknown members, wrong generations and wrong protocols', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   const { memberId } = one
   const error = async (input: Parameters<GroupRig['sync']>[0]) =>
@@ -195,7 +195,7 @@ test('a member that does not rejoin in time is dropped from the next generation'
 
 test('members that join and never sync are dropped', async () => {
   const rig = new GroupRig()
-  const joins = [rig.enter({ rebalanceTimeoutMs: 5_000 }), rig.enter({ rebalanceTimeoutMs: 5_000 })]
+  const joins = [rig.joinWithNewId({ rebalanceTimeoutMs: 5_000 }), rig.joinWithNewId({ rebalanceTimeoutMs: 5_000 })]
   const [a, b] = await rig.form(...joins)
   assert.ok(a && b)
   const leader = a.leader === a.memberId ? a : b
@@ -210,7 +210,7 @@ test('members that join and never sync are dropped', async () => {
 test('a new member makes the others rejoin, and a missed JoinGroup response is sent again', async () => {
   const rig = new GroupRig()
   const { generationId, leader } = await stableGroup(rig, 1)
-  const newcomer = rig.enter()
+  const newcomer = rig.joinWithNewId()
   await rig.time.settle()
   assert.equal(await rig.heartbeat({ generationId, memberId: leader }), ErrorCode.REBALANCE_IN_PROGRESS)
   const commit = { memberId: leader, generationIdOrMemberEpoch: generationId }
@@ -328,7 +328,7 @@ test('pending requests fail with NOT_COORDINATOR when leadership is lost', async
   const { leader, generationId } = await stableGroup(rig, 1)
   rig.log.autoCommit = false
   const commit = rig.commitOne(3, { memberId: leader, generationIdOrMemberEpoch: generationId })
-  const newcomer = rig.enter()
+  const newcomer = rig.joinWithNewId()
   await rig.time.settle()
   rig.log.loseLeadership()
   assert.equal((await newcomer).errorCode, ErrorCode.NOT_COORDINATOR)
@@ -348,7 +348,7 @@ test('pending requests fail with NOT_COORDINATOR when leadership is lost', async
 test('a coordinator that is closed leaves no timer behind', async () => {
   const rig = new GroupRig()
   await stableGroup(rig, 3)
-  void rig.enter()
+  void rig.joinWithNewId()
   await rig.time.settle()
   rig.coordinator.close()
   assert.equal(rig.time.timerCount, 0)
@@ -369,7 +369,7 @@ test('there is no coordinator without the offsets topic', async () => {
 
 test('a sync that the leader repeats does not replace the assignment that is being written', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   const { memberId } = one
   rig.log.autoCommit = false
@@ -387,13 +387,13 @@ test('a sync that the leader repeats does not replace the assignment that is bei
 
 test('an assignment that commits after its generation has ended changes nothing', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   const { memberId } = one
   rig.log.autoCommit = false
   const sync = rig.sync({ memberId, assignments: [{ memberId, assignment: bytesOf('old') }] })
   await rig.time.settle()
-  const newcomer = rig.enter()
+  const newcomer = rig.joinWithNewId()
   await rig.time.settle()
   assert.equal((await sync).errorCode, ErrorCode.REBALANCE_IN_PROGRESS)
   const again = await rig.join({ memberId })
@@ -408,7 +408,7 @@ test('member metadata and assignments are limited in size', async () => {
   const huge = { protocols: [{ name: 'range', metadata: new Uint8Array(1024 * 1024) }] }
   assert.equal((await rig.join(huge)).errorCode, ErrorCode.MESSAGE_TOO_LARGE)
   assert.deepEqual((await rig.list()).groups, [])
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   const { memberId } = one
   const assignments = [{ memberId, assignment: new Uint8Array(17 * 1024 * 1024) }]
@@ -419,7 +419,7 @@ test('member metadata and assignments are limited in size', async () => {
 test('a client id of any length yields a member id that fits in a response', async () => {
   const rig = new GroupRig()
   rig.clientId = 'ü'.repeat(16_383)
-  const [joined] = await rig.form(rig.enter())
+  const [joined] = await rig.form(rig.joinWithNewId())
   assert.equal(joined!.errorCode, ErrorCode.NONE)
   assert.equal(joined!.members[0]!.memberId, joined!.memberId)
 })

@@ -34,7 +34,7 @@ test('ACLs are also checked for a topic that the node learns of during the commi
 
 test('a leader epoch is stored unless it may come from another cluster and would mislead a consumer', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   const { memberId } = one
   await rig.sync({ memberId })

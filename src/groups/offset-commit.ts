@@ -21,7 +21,7 @@ type RequestTopic = OffsetCommitRequest['topics'][number]
 type RequestPartition = RequestTopic['partitions'][number]
 
 /** How the offsets of a request get into the log. */
-export interface CommitPath {
+export interface OffsetCommitStrategy {
   readonly byId: boolean
   readonly isTransactional: boolean
   /** Validates the member and appends, both synchronously. */
@@ -38,12 +38,13 @@ export async function commitGroupOffsets(
 ): Promise<OffsetCommitResponse> {
   const byId = context.apiVersion >= TOPIC_IDS_SINCE
   const { metadata } = options
-  if (needsCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
-    return refusedCommit(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+  if (needsMetadataCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
+    return offsetCommitErrorResponse(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
-  const { shard, errorCode } = routeOf()
-  const append: CommitPath['append'] = (commit) => shard?.commit(commit) ?? Promise.resolve(errorCode)
-  const isAhead = context.isOfLink === true ? shard?.offsets.localLead(request.groupId) : undefined
+  const { coordinatorPartition: offsetsPartition, errorCode } = routeOf()
+  const append: OffsetCommitStrategy['append'] = (commit) =>
+    offsetsPartition?.commit(commit) ?? Promise.resolve(errorCode)
+  const isAhead = context.isOfLink === true ? offsetsPartition?.offsets.localAheadTest(request.groupId) : undefined
   return appendOffsets(request, context, options, { byId, isTransactional: false, append, isAhead })
 }
 
@@ -52,7 +53,7 @@ export async function commitGroupOffsets(
  * rejection as final. Without a controller, this node may also have missed that a topic was recreated, and would drop the new offsets
  * when it finds out.
  */
-export function needsCatchUp(
+export function needsMetadataCatchUp(
   { topics }: Pick<OffsetCommitRequest, 'topics'>,
   byId: boolean,
   metadata: GroupMetadataPort,
@@ -76,7 +77,7 @@ export async function appendOffsets(
   request: OffsetCommitRequest,
   context: GroupRequestContext,
   options: GroupCoordinatorOptions,
-  { byId, isTransactional, append, isAhead }: CommitPath,
+  { byId, isTransactional, append, isAhead }: OffsetCommitStrategy,
 ): Promise<OffsetCommitResponse> {
   const { metadata } = options
   const nowMs = options.env.clock.nowMs()
@@ -92,7 +93,7 @@ export async function appendOffsets(
   const answers = request.topics.map((topic) => {
     const name = byId ? metadata.topicName(topic.topicId) : topic.name
     const partitions = topic.partitions.map((partition) => {
-      const refused = refusal(name, partition, context, options)
+      const refused = validatePartition(name, partition, context, options)
       if (refused === ErrorCode.NONE && name !== undefined) {
         const { partitionIndex, committedOffset } = partition
         if (isAhead?.(name, partitionIndex, committedOffset) === true) {
@@ -136,14 +137,15 @@ function epochOf(
 ): number {
   const current = metadata.leaderEpoch(topic, partitionIndex) ?? NO_EPOCH
   if (epoch < 0 || epoch > current) return NO_EPOCH
-  // These are safe: a member read from this cluster, the current epoch has no end, and epoch 0 ends at the log end (`EpochTable.endOf`).
+  // These are safe: a member read from this cluster, the current epoch has no end, and epoch 0 ends at the log end
+  // (`EpochTable.faultEndMs`).
   if (isOfMember || epoch === current || epoch === 0) return epoch
   // Tools that copy offsets between clusters commit without a generation, as do consumers that use `assign()`.
   const endOffset = metadata.endOfEpoch(topic, partitionIndex, epoch)
   return endOffset !== undefined && committedOffset <= endOffset ? epoch : NO_EPOCH
 }
 
-export function refusedCommit(
+export function offsetCommitErrorResponse(
   { topics }: Pick<OffsetCommitRequest, 'topics'>,
   errorCode: ErrorCode,
 ): OffsetCommitResponse {
@@ -158,7 +160,7 @@ export function refusedCommit(
 }
 
 /** `topic` is undefined if the request names an unknown topic id. */
-function refusal(
+function validatePartition(
   topic: string | undefined,
   { partitionIndex, committedMetadata }: RequestPartition,
   { mayCommit }: GroupRequestContext,

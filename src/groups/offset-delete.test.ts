@@ -55,7 +55,7 @@ test('unknown partitions are reported individually, after the metadata has caugh
 
 test('offsets of subscribed topics are kept, and the other offsets of the group are deleted', async () => {
   const rig = new GroupRig()
-  const [member] = await rig.form(rig.enter())
+  const [member] = await rig.form(rig.joinWithNewId())
   await rig.sync({ memberId: member!.memberId })
   const topics = ['t', 'u'].map((name) => ({
     name,
@@ -72,7 +72,7 @@ test('offsets of subscribed topics are kept, and the other offsets of the group 
 test('a group of another protocol keeps its offsets while it has members', async () => {
   const rig = new GroupRig()
   await rig.commitOne(5)
-  await rig.form(rig.enter({ protocolType: 'connect' }))
+  await rig.form(rig.joinWithNewId({ protocolType: 'connect' }))
   assert.equal(await rig.deleteOffsets({ t: [0] }), 'NON_EMPTY_GROUP')
   rig.log.loseLeadership()
   assert.equal(await rig.deleteOffsets({ t: [0] }), 'NOT_COORDINATOR')

@@ -17,12 +17,12 @@ export async function deleteOffsets(
   )
   // Clients may have heard of a new topic before this node has.
   if (!known) await metadata.caughtUp()
-  const { shard, errorCode } = routeOf()
-  if (shard === undefined) return { errorCode, topics: [] }
-  const group = shard.group(groupId)
+  const { coordinatorPartition: offsetsPartition, errorCode } = routeOf()
+  if (offsetsPartition === undefined) return { errorCode, topics: [] }
+  const group = offsetsPartition.group(groupId)
   // Confirm leadership first, because a newer coordinator may know the group.
   if (group === undefined) {
-    return { errorCode: (await shard.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND, topics: [] }
+    return { errorCode: (await offsetsPartition.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND, topics: [] }
   }
   const refused = group.checkOffsetDelete()
   if (refused !== ErrorCode.NONE) return { errorCode: refused, topics: [] }
@@ -37,7 +37,7 @@ export async function deleteOffsets(
       return answer(ErrorCode.NONE)
     }),
   }))
-  const outcome = await shard.deleteOffsets(groupId, going)
+  const outcome = await offsetsPartition.deleteOffsets(groupId, going)
   return outcome === ErrorCode.NONE
     ? { errorCode: ErrorCode.NONE, topics: answers }
     : { errorCode: outcome, topics: [] }

@@ -12,16 +12,16 @@ const TOP_LEVEL_ERROR_SINCE = 2
 const SEVERAL_GROUPS_SINCE = 8
 const TOPIC_IDS_SINCE = 10
 
-interface AskedTopic {
+interface RequestedTopic {
   readonly name: string | undefined
   readonly topicId: string
   readonly partitionIndexes: readonly number[]
 }
 
-interface Wanted {
+interface GroupFetchRequest {
   readonly groupId: string
   /** Undefined to fetch all committed offsets. */
-  readonly asked: readonly AskedTopic[] | undefined
+  readonly asked: readonly RequestedTopic[] | undefined
   readonly byId: boolean
   readonly requireStable: boolean
   /** The id is null and the epoch -1 if the caller is not a consumer group member. */
@@ -77,25 +77,26 @@ export async function fetchOffsets(
 }
 
 async function fetchGroup(
-  { shard, errorCode }: Route<OffsetsPartition>,
-  { groupId, asked, byId, requireStable, memberId, memberEpoch }: Wanted,
+  { coordinatorPartition: offsetsPartition, errorCode }: Route<OffsetsPartition>,
+  { groupId, asked, byId, requireStable, memberId, memberEpoch }: GroupFetchRequest,
   metadata: GroupMetadataPort,
 ): Promise<FetchedGroup> {
-  let error = shard === undefined ? errorCode : (await shard.confirm()) || shard.unavailable
-  if (shard === undefined || error !== ErrorCode.NONE) return failedGroup(groupId, error)
+  let error =
+    offsetsPartition === undefined ? errorCode : (await offsetsPartition.confirm()) || offsetsPartition.unavailable
+  if (offsetsPartition === undefined || error !== ErrorCode.NONE) return failedGroup(groupId, error)
   const isOutlived = ({ topic, entry }: CommittedEntry): boolean => {
     const id = topicIdOf(entry)
     const exists = metadata.partitionCount(topic) !== undefined
     return exists && id !== undefined && id !== metadata.topicId(topic)
   }
   // On a topic id mismatch, either the topic was recreated and these offsets await deletion, or this node's metadata is stale.
-  if (committedOf(shard, groupId, asked).some(isOutlived)) {
-    error = (await metadata.caughtUp()) ? shard.unavailable : ErrorCode.COORDINATOR_NOT_AVAILABLE
+  if (committedOf(offsetsPartition, groupId, asked).some(isOutlived)) {
+    error = (await metadata.caughtUp()) ? offsetsPartition.unavailable : ErrorCode.COORDINATOR_NOT_AVAILABLE
     if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
   }
-  error = shard.group(groupId)?.checkFetch(memberId, memberEpoch) ?? ErrorCode.NONE
+  error = offsetsPartition.group(groupId)?.checkFetch(memberId, memberEpoch) ?? ErrorCode.NONE
   if (error !== ErrorCode.NONE) return failedGroup(groupId, error)
-  const { offsets } = shard
+  const { offsets } = offsetsPartition
   const isUnstable = (topic: string, partition: number): boolean =>
     requireStable && offsets.isUnstable(groupId, topic, partition)
   /** Returns undefined if the group has no offset for the partition. */
@@ -121,15 +122,15 @@ function failedGroup(groupId: string, error: ErrorCode): FetchedGroup {
 }
 
 function committedOf(
-  shard: OffsetsPartition,
+  offsetsPartition: OffsetsPartition,
   groupId: string,
-  asked: readonly AskedTopic[] | undefined,
+  asked: readonly RequestedTopic[] | undefined,
 ): readonly CommittedEntry[] {
-  if (asked === undefined) return [...shard.offsets.committed.of(groupId)]
+  if (asked === undefined) return [...offsetsPartition.offsets.committed.of(groupId)]
   return asked.flatMap(({ name: topic, partitionIndexes }) =>
     partitionIndexes.flatMap((partition) => {
       if (topic === undefined) return []
-      const entry = shard.offsets.committed.get(groupId, topic, partition)
+      const entry = offsetsPartition.offsets.committed.get(groupId, topic, partition)
       return entry === undefined ? [] : [{ topic, partition, entry }]
     }),
   )
@@ -158,7 +159,7 @@ function allTopics(
 }
 
 function fetchTopic(
-  { name, topicId, partitionIndexes }: AskedTopic,
+  { name, topicId, partitionIndexes }: RequestedTopic,
   answer: (name: string | undefined, partition: number) => Omit<FetchedPartition, 'partitionIndex'>,
 ): FetchedTopic {
   const partitions = partitionIndexes.map((partitionIndex) => ({ partitionIndex, ...answer(name, partitionIndex) }))

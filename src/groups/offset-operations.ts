@@ -7,7 +7,7 @@ import { LINKED_OFFSET_EPOCH, type OffsetRecord } from './group-records.ts'
 import { InFlightOffsets, partitionKey } from './in-flight-offsets.ts'
 import { TransactionalOffsets } from './transactional-offsets.ts'
 
-export class OffsetOperations {
+export class GroupOffsetStore {
   readonly committed = new CommittedOffsets()
   /** Exists only on the coordinator. Every replica has the other two stages. */
   readonly inFlight = new InFlightOffsets()
@@ -58,7 +58,7 @@ export class OffsetOperations {
   }
 
   /** Returns a test of whether the group's locally committed offset is ahead of one copied by a cluster link. */
-  localLead(group: string): (topic: string, partition: number, offset: number) => boolean {
+  localAheadTest(group: string): (topic: string, partition: number, offset: number) => boolean {
     const local = new Map<string, number>()
     for (const { topic, partition, entry } of this.latest(group)) {
       if (entry.leaderEpoch !== LINKED_OFFSET_EPOCH) local.set(partitionKey(topic, partition), entry.offset)

@@ -6,13 +6,13 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { type CoordinatorWriteOptions, CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
-import type { CommittedEntry, IsGone } from './committed-offsets.ts'
-import type { ClassicProtocol, CommitClaim, Group } from './group.ts'
+import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
+import type { ClassicProtocol, CommitterIdentity, Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupHost } from './group-host.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { GroupCleanup } from './group-cleanup.ts'
-import { offsetTombstone, OffsetOperations } from './offset-operations.ts'
+import { offsetTombstone, GroupOffsetStore } from './offset-operations.ts'
 import {
   decodeOffsetsTopicRecord,
   encodeOffsetsTopicRecord,
@@ -26,7 +26,7 @@ export interface OffsetsPartitionOptions extends GroupCoordinatorOptions {
   readonly mayAddGroup: () => boolean
 }
 
-export interface OffsetCommit extends CommitClaim {
+export interface OffsetCommit extends CommitterIdentity {
   readonly groupId: string
   readonly offsets: readonly CommittedEntry[]
   /** A restore's commit skips the membership check. */
@@ -39,14 +39,14 @@ const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
 export class OffsetsPartition {
   readonly host: GroupHost
-  readonly offsets = new OffsetOperations()
+  readonly offsets = new GroupOffsetStore()
   readonly #stored = new StoredGroups()
-  readonly #shard: CoordinatorPartition<OffsetsTopicRecord>
+  readonly #partition: CoordinatorPartition<OffsetsTopicRecord>
   readonly #cleanUp: GroupCleanup
 
   constructor(options: OffsetsPartitionOptions) {
     const { env, log } = options
-    this.#shard = new CoordinatorPartition<OffsetsTopicRecord>({
+    this.#partition = new CoordinatorPartition<OffsetsTopicRecord>({
       env,
       log,
       commitTimeoutMs: () => options.configs()['offsets.commit.timeout.ms'],
@@ -66,24 +66,24 @@ export class OffsetsPartition {
         resign: () => this.#resign(),
       },
     })
-    const parts = { shard: this.#shard, stored: this.#stored, offsets: this.offsets }
+    const parts = { shard: this.#partition, stored: this.#stored, offsets: this.offsets }
     this.host = new GroupHost({ ...options, ...parts })
     this.#cleanUp = new GroupCleanup(this.host)
-    this.#shard.start()
+    this.#partition.start()
   }
 
   close(): void {
-    this.#shard.close()
+    this.#partition.close()
   }
 
   /** NONE if this node is the active coordinator, otherwise the error for clients. See `CoordinatorPartition.unavailable`. */
   get unavailable(): ErrorCode {
-    return this.#shard.unavailable
+    return this.#partition.unavailable
   }
 
   /** Confirms that this node is still the coordinator. See `CoordinatorPartition.confirm`. */
   confirm(): Promise<ErrorCode> {
-    return this.#shard.confirm()
+    return this.#partition.confirm()
   }
 
   group(groupId: string): Group | undefined {
@@ -109,7 +109,7 @@ export class OffsetsPartition {
     }
     if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
     const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
-    const { settled, ended } = this.#shard.append(records, transaction && { transaction })
+    const { settled, ended } = this.#partition.append(records, transaction && { transaction })
     // Wait for the write to end, not for the request's timeout: a late commit must still find its group, and be covered by a deletion.
     void ended.then(() => {
       remove()
@@ -146,7 +146,7 @@ export class OffsetsPartition {
     if (!group.isEmpty) return ErrorCode.NON_EMPTY_GROUP
     const offsets = Array.from(this.offsets.latest(groupId), (key) => offsetTombstone(groupId, key))
     const records = [...offsets, ...group.tombstones()]
-    const { accepted, settled } = this.#shard.append(records, { key: groupId })
+    const { accepted, settled } = this.#partition.append(records, { key: groupId })
     // The group can be removed right away, because later requests follow the tombstones in the log.
     if (accepted) this.host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
     return settled
@@ -166,13 +166,13 @@ export class OffsetsPartition {
       .map((key) => offsetTombstone(groupId, key))
     // Confirm leadership, because a newer coordinator may have offsets for these partitions.
     if (records.length === 0) return this.confirm()
-    const { settled, ended } = this.#shard.append(records)
+    const { settled, ended } = this.#partition.append(records)
     void ended.then(() => this.host.classic.releaseIfUnused(groupId))
     return settled
   }
 
   /** Deletes the offsets of deleted topics. See `GroupCleanup.dropTopics`. */
-  dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
+  dropTopics(isGone: IsTopicDeleted, names?: ReadonlySet<string>): void {
     this.#cleanUp.dropTopics(isGone, names)
   }
 

@@ -88,7 +88,7 @@ test('metadata is refreshed before offsets of an unknown topic are rejected', as
 
 test('members can commit in their generation, and non-members cannot', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   const { memberId } = one
   await rig.sync({ memberId })
@@ -187,7 +187,7 @@ test('a group-level fetch error is reported in the field that each version provi
 
 test('an empty group is deleted with its offsets, including in-flight ones', async () => {
   const rig = new GroupRig()
-  const [one] = await rig.form(rig.enter())
+  const [one] = await rig.form(rig.joinWithNewId())
   assert.ok(one)
   await rig.sync({ memberId: one.memberId })
   await rig.commitOne(4, { memberId: one.memberId, generationIdOrMemberEpoch: 1 })
@@ -216,7 +216,7 @@ test('an empty group is deleted with its offsets, including in-flight ones', asy
 test('groups are listed by state and type', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1, { groupId: 'simple' })
-  const [one] = await rig.form(rig.enter({ groupId: 'busy' }))
+  const [one] = await rig.form(rig.joinWithNewId({ groupId: 'busy' }))
   await rig.sync({ groupId: 'busy', memberId: one?.memberId ?? '' })
   const names = async (input: Parameters<GroupRig['list']>[0]) =>
     (await rig.list(input)).groups.map(({ groupId }) => groupId).toSorted()
@@ -366,7 +366,7 @@ test('a coordinator with stale metadata does not treat unknown topics as deleted
 test('offsets expire with their group, but never while a member subscribes to the topic', async () => {
   const rig = new GroupRig({ configs: { 'offsets.retention.minutes': String(24 * 60) } })
   const [one] = await rig.form(
-    rig.enter({ sessionTimeoutMs: 1_800_000, protocols: [{ name: 'range', metadata: subscription('t') }] }),
+    rig.joinWithNewId({ sessionTimeoutMs: 1_800_000, protocols: [{ name: 'range', metadata: subscription('t') }] }),
   )
   assert.ok(one)
   const { memberId } = one

@@ -54,12 +54,12 @@ test('a deletion covers in-flight commits whose requests have timed out', async 
 test('a static member that has joined a new generation keeps its new id, whatever the outcome of the write', async () => {
   const rig = new GroupRig()
   const a = { groupInstanceId: 'a' }
-  const [one, two] = await rig.form(rig.join(a), rig.enter())
+  const [one, two] = await rig.form(rig.join(a), rig.joinWithNewId())
   await Promise.all([rig.sync({ ...a, memberId: one!.memberId }), rig.sync({ memberId: two!.memberId })])
   rig.log.autoCommit = false
   const back = rig.join(a)
   await rig.time.advance(1_000)
-  const third = rig.enter()
+  const third = rig.joinWithNewId()
   await rig.time.settle()
   const answers = await Promise.all([back, third, rig.join({ memberId: two!.memberId })])
   assert.deepEqual(
@@ -77,7 +77,7 @@ test('a static member changes its protocol while writes are stalled, and another
   const range = { name: 'range', metadata: subscription('t') }
   const sticky = { name: 'sticky', metadata: subscription('t') }
   const protocols = [range, sticky]
-  const joins = [rig.join({ ...a, protocols: [range] }), rig.enter({ protocols })]
+  const joins = [rig.join({ ...a, protocols: [range] }), rig.joinWithNewId({ protocols })]
   const [one, two] = await rig.form(...joins)
   await Promise.all([
     rig.sync({ groupInstanceId: 'a', memberId: one!.memberId }),
@@ -86,7 +86,7 @@ test('a static member changes its protocol while writes are stalled, and another
   rig.log.autoCommit = false
   const back = rig.join({ ...a, protocols })
   await rig.time.advance(1_000)
-  const third = rig.enter({ protocols: [sticky] })
+  const third = rig.joinWithNewId({ protocols: [sticky] })
   await rig.time.advance(4_500)
   assert.equal((await back).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   rig.log.autoCommit = true

@@ -31,7 +31,7 @@ async function open(configs: Record<string, string> = {}) {
     const topics = [{ name: 't', topicId: rig.idOf('t'), partitions }]
     const request = { transactionalId: 'x', groupId: 'g', producerId, producerEpoch: 0, topics, ...input }
     const response = await rig.call(txnOffsetCommit, version, request, (decoded, context) =>
-      commitTransactionalOffsets(rig.coordinator.route('g').shard!, decoded, context, port),
+      commitTransactionalOffsets(rig.coordinator.route('g').coordinatorPartition!, decoded, context, port),
     )
     return errorName(response.topics[0]!.partitions[0]!.errorCode)
   }
@@ -113,7 +113,7 @@ test('a pending offset keeps its key and its group from expiring', async () => {
 
 test('a classic group accepts transactional commits without a member id, and during CompletingRebalance', async () => {
   const { rig, commit } = await open()
-  const { memberId } = (await rig.form(rig.enter()))[0]!
+  const { memberId } = (await rig.form(rig.joinWithNewId()))[0]!
   assert.equal(await commit(1, 1, {}, 0), 'NONE')
   assert.equal(await commit(1, 1, { memberId, generationIdOrMemberEpoch: 1 }), 'NONE')
   assert.equal(await commit(1, 1, { memberId, generationIdOrMemberEpoch: 0 }), 'ILLEGAL_GENERATION')

@@ -9,11 +9,11 @@ import type { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TransactionJoin, TransactionJoinResult } from '../replicated-log/transaction-ports.ts'
 import type { TransactionalAppender, VerifiedJoin } from '../replicated-log/transactional-appends.ts'
-import { checkLevel } from './feature-level.ts'
+import { checkGroupFeatureLevel } from './feature-level.ts'
 import type { GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
 import { groupPartition } from './group-partition.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
-import { appendOffsets, catchUpForCommit, needsCatchUp, refusedCommit } from './offset-commit.ts'
+import { appendOffsets, catchUpForCommit, needsMetadataCatchUp, offsetCommitErrorResponse } from './offset-commit.ts'
 
 export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
 
@@ -30,21 +30,21 @@ const IMPLICIT_JOIN_SINCE = 5
 export const TXN_OFFSET_TOPIC_IDS_SINCE = 6
 
 export async function commitTransactionalOffsets(
-  shard: OffsetsPartition,
+  offsetsPartition: OffsetsPartition,
   request: TxnOffsetCommitRequest,
   context: GroupRequestContext,
   port: OffsetsTransactionPort,
 ): Promise<OffsetCommitResponse> {
-  const { host } = shard
+  const { host } = offsetsPartition
   const { metadata } = host
   const { transactionalId, producerId, producerEpoch } = request
   const { apiVersion } = context
-  const refuse = (errorCode: ErrorCode): OffsetCommitResponse => refusedCommit(request, errorCode)
+  const refuse = (errorCode: ErrorCode): OffsetCommitResponse => offsetCommitErrorResponse(request, errorCode)
   if (producerId < 0 || producerEpoch < 0) return refuse(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
-  const unsupported = await checkLevel(metadata, Level.TRANSACTIONS, 'A transaction')
+  const unsupported = await checkGroupFeatureLevel(metadata, Level.TRANSACTIONS, 'A transaction')
   if (unsupported !== undefined) return refuse(unsupported.errorCode)
   const byId = apiVersion >= TXN_OFFSET_TOPIC_IDS_SINCE
-  if (needsCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
+  if (needsMetadataCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
     return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const count = metadata.offsetsPartitionCount()
@@ -62,7 +62,7 @@ export async function commitTransactionalOffsets(
   return appendOffsets({ ...request, retentionTimeMs: -1 }, context, host, {
     byId,
     isTransactional: true,
-    append: (commit) => appendInTransaction(shard, commit, { request, appender, join }),
+    append: (commit) => appendInTransaction(offsetsPartition, commit, { request, appender, join }),
   })
 }
 
@@ -78,11 +78,11 @@ interface JoinedTransaction {
 }
 
 async function appendInTransaction(
-  shard: OffsetsPartition,
+  offsetsPartition: OffsetsPartition,
   commit: OffsetCommit,
   { request: { producerId, producerEpoch }, appender, join }: JoinedTransaction,
 ): Promise<ErrorCode> {
-  if (shard.unavailable !== ErrorCode.NONE) return shard.unavailable
+  if (offsetsPartition.unavailable !== ErrorCode.NONE) return offsetsPartition.unavailable
   let refusal: ErrorCode | undefined
   const append: ReplicatedLog['append'] = (batch, options) => {
     const result = appender.appendForCoordinator(batch, { ...options, join })
@@ -93,6 +93,6 @@ async function appendInTransaction(
     return { kind: 'rejected', reason: 'fenced-epoch' }
   }
   const transaction = { producerId, producerEpoch, writer: { append } }
-  const outcome = await shard.commit({ ...commit, transaction })
+  const outcome = await offsetsPartition.commit({ ...commit, transaction })
   return refusal ?? outcome
 }

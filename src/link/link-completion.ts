@@ -24,7 +24,7 @@ export class LinkCompletion {
     return this.#isComplete
   }
 
-  /** Updates the state from the destination's link metadata. Returns `isComplete`. */
+  /** Updates the state from the destination's link metadata. Returns `coversAllCoordinatorPartitions`. */
   note({ topics, reports }: LinkStates, sourceClusterId: string): boolean {
     const { includesTopic, selection = '' } = this.#choice
     const own = topics.filter((link) => link.sourceClusterId === sourceClusterId && includesTopic(link.name))

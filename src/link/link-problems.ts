@@ -2,7 +2,7 @@
 
 import { messageOfError } from '../base/error-text.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
-import { KIND_TITLES, type LinkProblem, type ProblemKind } from '../base/link-report.ts'
+import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemKind } from '../base/link-report.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import { isoTimeOf } from '../objects/iso-time.ts'
 
@@ -20,8 +20,8 @@ interface Part {
 export class LinkProblems {
   readonly #clock: Clock
   readonly #log: Logger
-  readonly #skipped = new Map<ProblemKind, LinkProblem>()
-  readonly #parts = new Map<ProblemKind, Part>()
+  readonly #skipped = new Map<LinkProblemKind, LinkProblem>()
+  readonly #parts = new Map<LinkProblemKind, Part>()
   /** Since when topic discovery has been failing. It runs most often, so it is the first to notice a lost source. */
   #outage: { readonly sinceMs: number; readonly reason: string } | undefined
 
@@ -31,18 +31,18 @@ export class LinkProblems {
   }
 
   /** Declares that the link copies this kind of metadata, so it is reported as missing until a round completes. */
-  expect(kind: ProblemKind): void {
+  expect(kind: LinkProblemKind): void {
     this.#partOf(kind)
   }
 
   /** Records a round that read the source at `asOfMs` (monotonic, or -Infinity if it has not read everything yet). Logs new problems. */
-  copied(kind: ProblemKind, problems: readonly LinkProblem[], asOfMs: number): void {
+  copied(kind: LinkProblemKind, problems: readonly LinkProblem[], asOfMs: number): void {
     const part = this.#partOf(kind)
     const known = new Set(part.problems.map((problem) => JSON.stringify(problem)))
     for (const problem of problems) {
       if (known.has(JSON.stringify(problem))) continue
       const item = problem.name === null ? {} : { [kind === 'config' ? 'topic' : kind]: problem.name }
-      this.#log.warn(`${KIND_TITLES[kind]}: ${problem.message}`, item)
+      this.#log.warn(`${LINK_PROBLEM_KIND_TITLES[kind]}: ${problem.message}`, item)
     }
     part.problems = problems
     part.failure = undefined
@@ -53,18 +53,18 @@ export class LinkProblems {
   }
 
   /** Records that the operator excluded this kind of metadata with the command-line `option`. */
-  skipped(kind: ProblemKind, option: string): void {
+  skipped(kind: LinkProblemKind, option: string): void {
     const problem = { kind, severity: 'warning', name: null, message: `not copied (${option})` } as const
     this.#skipped.set(kind, problem)
   }
 
-  failed(kind: ProblemKind, error: unknown): void {
+  failed(kind: LinkProblemKind, error: unknown): void {
     const reason = messageOfError(error)
     this.#partOf(kind).failure = reason
     if (kind === 'topic') this.#outage ??= { sinceMs: this.#clock.monotonicMs(), reason }
   }
 
-  isFailing(kind: ProblemKind): boolean {
+  isFailing(kind: LinkProblemKind): boolean {
     const part = this.#parts.get(kind)
     return part?.failure !== undefined || (part?.problems ?? []).some(({ severity }) => severity === 'error')
   }
@@ -88,7 +88,7 @@ export class LinkProblems {
     return `stale since ${copied.text}: ${reason ?? 'a round is under way'}`
   }
 
-  #partOf(kind: ProblemKind): Part {
+  #partOf(kind: LinkProblemKind): Part {
     return getOrInsert(this.#parts, kind, () => ({ problems: [], failure: undefined, copied: undefined }))
   }
 }

@@ -3,8 +3,8 @@
 import { messageOfError } from '../base/error-text.ts'
 import { Condition } from '../env/condition.ts'
 import { Level } from '../base/format-level.ts'
-import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
-import { allCommitted, type CommittedOfGroup } from '../client/admin/all-offsets.ts'
+import type { LinkProblem, LinkProblemKind } from '../base/link-report.ts'
+import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../client/admin/all-offsets.ts'
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { raceTimeout } from '../env/retry.ts'
@@ -185,7 +185,7 @@ export class LinkRun {
     this.problems.expect('group')
     const unreadable = new Map<string, string>()
     let unlisted: unknown
-    const committed = await allCommitted(source, {
+    const committed = await fetchAllGroupOffsets(source, {
       onFailure: (group, error) => {
         if (group === null) unlisted = error
         else unreadable.set(group, unreadableReason(error))
@@ -216,7 +216,7 @@ export class LinkRun {
   }
 
   /** If a coordinator did not list its groups, adds those that were known before to `unreadable`. */
-  #noteUnread(committed: readonly CommittedOfGroup[], unreadable: Map<string, string>, unlisted: unknown): void {
+  #noteUnread(committed: readonly GroupCommittedOffsets[], unreadable: Map<string, string>, unlisted: unknown): void {
     const linked = committed.filter(({ topics }) => topics.some(({ name }) => this.copier.topics.has(name)))
     const read = new Set(committed.map(({ group }) => group))
     for (const group of this.#knownGroups) {
@@ -228,7 +228,7 @@ export class LinkRun {
   }
 
   /** Failures are reported as problems of `kind`. No failure to copy group offsets ends the link, since the records matter more. */
-  #repeat(task: string, round: () => Promise<void>, kind?: ProblemKind): void {
+  #repeat(task: string, round: () => Promise<void>, kind?: LinkProblemKind): void {
     const isRetried = kind === 'group' ? isOperatingError : isTransient
     const loop = async (): Promise<void> => {
       while (!this.#isOver) {
@@ -244,7 +244,7 @@ export class LinkRun {
     loop().catch(this.#end.reject)
   }
 
-  #fail(task: string, kind: ProblemKind | undefined, error: unknown): void {
+  #fail(task: string, kind: LinkProblemKind | undefined, error: unknown): void {
     if (kind !== undefined) this.problems.failed(kind, error)
     if (kind === 'topic') this.problems.failed('config', error)
     this.#warn(`${task}; retrying`, error)

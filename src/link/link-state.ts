@@ -3,7 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import type { LinkReport } from '../base/link-report.ts'
-import { atController } from '../client/admin/topics.ts'
+import { callController } from '../client/admin/topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { LinkChange } from '../controller/alter-links.ts'
@@ -29,7 +29,7 @@ const UNUSED_FIELDS = {
   configs: [],
 }
 
-export type AskedChange = Pick<LinkChange, 'action' | 'name'> & Partial<LinkChange>
+export type LinkChangeRequest = Pick<LinkChange, 'action' | 'name'> & Partial<LinkChange>
 
 export interface LinkStates {
   /** Sorted by name; promoted topics are included. */
@@ -45,7 +45,7 @@ export async function describeLinks(
 }
 
 export function readLinkStates(destination: Cluster, { includePartitions = true } = {}): Promise<LinkStates> {
-  return atController(destination, true, async (connection) => {
+  return callController(destination, true, async (connection) => {
     if (connection.versionOf(messages.describeLinksApi) === undefined) {
       throw new LinkError(
         'the destination does not support cluster links: it must be a Chronik cluster whose nodes are all upgraded',
@@ -65,12 +65,12 @@ export function readLinkStates(destination: Cluster, { includePartitions = true 
 /** Applies at most one change per topic. Returns the errors by topic name. */
 export async function alterLinks(
   destination: Cluster,
-  changes: readonly AskedChange[],
+  changes: readonly LinkChangeRequest[],
 ): Promise<Map<string, KafkaError>> {
   assert(new Set(changes.map(({ name }) => name)).size === changes.length, 'two link changes name one topic')
   const refusals = new Map<string, KafkaError>()
   for (let pending of inRequests(changes)) {
-    await atController(destination, true, async (connection) => {
+    await callController(destination, true, async (connection) => {
       const { results } = await connection.request(messages.alterLinksApi, () => ({ changes: pending }))
       let undecided: KafkaError | undefined
       pending = pending.filter(({ name }, i) => {
@@ -91,7 +91,7 @@ export async function alterLinks(
   return refusals
 }
 
-function* inRequests(changes: readonly AskedChange[]): Generator<LinkChange[]> {
+function* inRequests(changes: readonly LinkChangeRequest[]): Generator<LinkChange[]> {
   let request: LinkChange[] = []
   let weight = 0
   for (const asked of changes) {

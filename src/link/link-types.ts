@@ -1,6 +1,6 @@
 // The options and results of a link, a promotion and a failover.
 
-import type { LinkProblem, SourceProblem } from '../base/link-report.ts'
+import type { LinkProblem, SourceLinkProblem } from '../base/link-report.ts'
 import type { TopicLink } from '../base/topic-link.ts'
 import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../client/cluster.ts'
@@ -68,12 +68,12 @@ export interface PromoteOptions extends LinkOptions {
   /** Runs when records and offsets are equal, before any topic becomes writable. If it throws, nothing is promoted. */
   readonly beforeRelease?: () => Promise<void>
   /** Called with what the promotion is waiting for. */
-  readonly onWaiting?: (obstacles: readonly Obstacle[]) => void
+  readonly onWaiting?: (obstacles: readonly PromotionObstacle[]) => void
 }
 
 export type FailoverOptions = Pick<LinkOptions, 'destination' | 'includesTopic'>
 
-export interface Obstacle {
+export interface PromotionObstacle {
   readonly kind: 'written' | 'open-transaction' | 'consumed' | 'behind' | 'stopped' | 'not-linked'
   readonly topic: string
   /** Null if the obstacle concerns the whole topic. */
@@ -82,21 +82,21 @@ export interface Obstacle {
   readonly message: string
 }
 
-export interface Promotion {
+export interface PromotionResult {
   /** The promoted topics with their last progress reports, which after a failover show what may be missing. */
   readonly promoted: readonly LinkedTopic[]
   readonly alreadyPromoted: readonly LinkedTopic[]
   /** Selected source topics that were never linked. */
   readonly notLinked: readonly string[]
   /** Changes in the source between the last check and the promotion, which the destination therefore lacks. */
-  readonly late: readonly Obstacle[]
+  readonly late: readonly PromotionObstacle[]
   /** Transactions that were open in the copy and have been aborted. */
   readonly aborted: readonly (TopicPartition & { readonly transactions: number })[]
   readonly groups: number
   /** Groups whose offsets in the destination are not the source's, with the reason. */
   readonly skippedGroups: ReadonlyMap<string, string>
   /** Other differences from the source. After a failover, these are from the link's last report. */
-  readonly problems: readonly SourceProblem[]
+  readonly problems: readonly SourceLinkProblem[]
   /** Topics that are not writable yet, with the reason. */
   readonly unfinished: ReadonlyMap<string, string>
 }
@@ -109,9 +109,9 @@ export class LinkError extends Error {
 /** Thrown when a promotion cannot start yet. The topics are still linked. */
 export class PromotionRefused extends LinkError {
   override readonly name = 'PromotionRefused'
-  readonly obstacles: readonly Obstacle[]
+  readonly obstacles: readonly PromotionObstacle[]
 
-  constructor(obstacles: readonly Obstacle[]) {
+  constructor(obstacles: readonly PromotionObstacle[]) {
     super('the topics cannot be promoted yet')
     this.obstacles = obstacles
   }
@@ -120,9 +120,9 @@ export class PromotionRefused extends LinkError {
 /** Thrown when some topics are not writable yet. The others are promoted. */
 export class PromotionUnfinished extends LinkError {
   override readonly name = 'PromotionUnfinished'
-  readonly result: Promotion
+  readonly result: PromotionResult
 
-  constructor(result: Promotion) {
+  constructor(result: PromotionResult) {
     super(`${result.unfinished.size} topic(s) are not writable yet: run the command again`)
     this.result = result
   }

@@ -2,7 +2,7 @@
 // PromotionRefused and PromotionUnfinished), KafkaError or RequestError.
 
 import { messageOfError } from '../base/error-text.ts'
-import { problemsIn, summarize } from '../base/link-report.ts'
+import { distinctLinkProblems, summarizeLinkProblems } from '../base/link-report.ts'
 import { LinkPhase } from '../base/topic-link.ts'
 import { retrying } from '../client/retrying.ts'
 import { readSourceTopics } from './copy/source-topics.ts'
@@ -11,20 +11,20 @@ import {
   type FailoverOptions,
   type LinkedTopic,
   LinkError,
-  type Obstacle,
+  type PromotionObstacle,
   type PromoteOptions,
-  type Promotion,
+  type PromotionResult,
   PromotionRefused,
   PromotionUnfinished,
 } from './link-types.ts'
 import { Drain } from './switchover/drain.ts'
 import { releaseTopics } from './switchover/release.ts'
-import { lastingObstacles, SourceWatch } from './switchover/source-watch.ts'
+import { persistentObstacles, SourceWatch } from './switchover/source-watch.ts'
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
 /** Makes the topics writable in their current state, without contacting the source. */
-export async function failover(options: FailoverOptions): Promise<Promotion> {
+export async function failover(options: FailoverOptions): Promise<PromotionResult> {
   const { topics: links, reports } = await chosenLinks(options)
   const released = await releaseTopics(
     options.destination,
@@ -35,12 +35,12 @@ export async function failover(options: FailoverOptions): Promise<Promotion> {
     ...NOTHING_COPIED,
     ...released,
     alreadyPromoted: inPhase(links, LinkPhase.promoted),
-    problems: problemsIn(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
+    problems: distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId))),
   })
 }
 
 /** Makes the topics writable once the source is quiet, and the destination has all of their records and group offsets. */
-export async function promote(options: PromoteOptions): Promise<Promotion> {
+export async function promote(options: PromoteOptions): Promise<PromotionResult> {
   const { source, destination } = options
   const { topics: links } = await chosenLinks(options)
   const alreadyPromoted = inPhase(links, LinkPhase.promoted)
@@ -49,7 +49,7 @@ export async function promote(options: PromoteOptions): Promise<Promotion> {
   const linked = inPhase(links, LinkPhase.linked)
   if (linked.length === 0) return finished({ ...NOTHING_COPIED, ...resumed, alreadyPromoted })
   const listed = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () => readSourceTopics(options))
-  refuseIfAny(linked.flatMap((link) => lastingObstacles(link, listed)))
+  refuseIfAny(linked.flatMap((link) => persistentObstacles(link, listed)))
   const drained = await drainAndRelease(options, linked)
   const names = new Set(links.map(({ name }) => name))
   return finished({
@@ -62,7 +62,7 @@ export async function promote(options: PromoteOptions): Promise<Promotion> {
   })
 }
 
-function finished(result: Promotion): Promotion {
+function finished(result: PromotionResult): PromotionResult {
   if (result.unfinished.size > 0) throw new PromotionUnfinished(result)
   return result
 }
@@ -70,7 +70,7 @@ function finished(result: Promotion): Promotion {
 async function drainAndRelease(
   options: PromoteOptions,
   linked: readonly LinkedTopic[],
-): Promise<Omit<Promotion, 'alreadyPromoted' | 'notLinked'>> {
+): Promise<Omit<PromotionResult, 'alreadyPromoted' | 'notLinked'>> {
   const watch = new SourceWatch(options, linked)
   const quiet = await watch.untilQuiet()
   const changes = async () => watch.compare(quiet, await watch.sample())
@@ -80,7 +80,7 @@ async function drainAndRelease(
     await options.beforeRelease?.()
     refuseIfAny(await changes())
     const { sourceClusterId } = linked[0]!
-    const problems = summarize(drain.problems).map((one) => ({ sourceClusterId, ...one }))
+    const problems = summarizeLinkProblems(drain.problems).map((one) => ({ sourceClusterId, ...one }))
     const released = await releaseTopics(options.destination, linked)
     // Check for late writes, because only the source could fence its producers and the link never writes to it.
     const late = await changes().catch((error: unknown) => {
@@ -105,7 +105,7 @@ async function chosenLinks({ destination, includesTopic }: FailoverOptions): Pro
   )
 }
 
-function refuseIfAny(obstacles: readonly Obstacle[]): void {
+function refuseIfAny(obstacles: readonly PromotionObstacle[]): void {
   if (obstacles.length > 0) throw new PromotionRefused(obstacles)
 }
 

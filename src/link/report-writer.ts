@@ -1,7 +1,12 @@
 // Stores a link's problems in the destination's metadata, where status commands, the console and the nodes' metrics find them.
 
 import { assert } from '../base/assert.ts'
-import { type LinkProblem, REPORT_LENGTH_MAX, reportLength, summarize } from '../base/link-report.ts'
+import {
+  type LinkProblem,
+  LINK_REPORT_LENGTH_MAX,
+  linkReportLength,
+  summarizeLinkProblems,
+} from '../base/link-report.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { alterLinks } from './link-state.ts'
 import type { LinkOptions } from './link-types.ts'
@@ -20,8 +25,8 @@ export class ReportWriter {
   /** Needs `Level.LINK_REPORTS`. A lease of 0 means that the process is exiting. Throws as `alterLinks` does. */
   async write(sourceClusterId: string, all: readonly LinkProblem[], leaseMs: number): Promise<void> {
     const { destination, selection = '' } = this.#options
-    const problems = summarize(all)
-    assert(reportLength(problems) <= REPORT_LENGTH_MAX, 'a link report exceeds its limit')
+    const problems = summarizeLinkProblems(all)
+    assert(linkReportLength(problems) <= LINK_REPORT_LENGTH_MAX, 'a link report exceeds its limit')
     const text = JSON.stringify([leaseMs, problems])
     const atMs = destination.env.clock.monotonicMs()
     const renewMs = leaseMs === 0 ? Infinity : leaseMs / REPORTS_PER_LEASE

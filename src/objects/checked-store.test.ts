@@ -13,7 +13,7 @@ import { objectBody } from './object-body.ts'
 import { openObjectStore } from './open-object-store.ts'
 import { startStoreUpkeep } from './store-upkeep.ts'
 import { SIM_S3_CONFIGS, SimS3 } from './testing/sim-s3.ts'
-import { S3Answer } from './testing/test-s3.ts'
+import { TestS3Error } from './testing/test-s3.ts'
 
 const HOUR_MS = 3_600_000
 const BODY = objectBody(testBytes(300))
@@ -45,7 +45,7 @@ function garbleRanges({ server }: SimS3): void {
 function refuse({ server }: SimS3, methods: readonly string[]): void {
   const own = server.answer.bind(server)
   server.answer = (request) =>
-    methods.includes(request.method) ? server.refusal(new S3Answer(403, 'AccessDenied')) : own(request)
+    methods.includes(request.method) ? server.refusal(new TestS3Error(403, 'AccessDenied')) : own(request)
 }
 
 test('a store is checked once, and only old probes are removed', () =>

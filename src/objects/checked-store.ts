@@ -24,7 +24,7 @@ export const PROBE_FOLDER = 'store-check/'
 const PROBE_ID = /^[0-9a-f]{32}$/
 const PROBE_BYTES = 1000
 /** A probe of this age was left by a process that died during its check. */
-const LEFT_PROBE_MS = 24 * 3_600_000
+const STALE_PROBE_AGE_MS = 24 * 3_600_000
 /** Size limits for an existing object to serve as the probe of a read-only check. */
 const SAMPLE_BYTES = { min: 3, max: 4 * 1024 * 1024 }
 const SAMPLES_MAX = 3
@@ -95,7 +95,7 @@ export class CheckedStore implements ObjectStore {
     const { name, bytes } = this.#probe
     // Listings may lag, so the check does not expect the probe in one.
     const { objects } = await this.#store.list(this.#prefix)
-    const oldMs = this.#options.env.clock.nowMs() - LEFT_PROBE_MS
+    const oldMs = this.#options.env.clock.nowMs() - STALE_PROBE_AGE_MS
     const left = objects.filter((one) => one.modifiedMs < oldMs && PROBE_ID.test(one.name.slice(this.#prefix.length)))
     await this.#store.put(name, objectBody(bytes))
     const warnings: string[] = []

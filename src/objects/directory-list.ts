@@ -4,14 +4,14 @@ import { isObjectName } from '../base/object-name.ts'
 import { type Disk, DiskError } from '../env/disk.ts'
 import type { ListedObject, ObjectList } from './object-store.ts'
 
-interface Wanted {
+interface ListQuery {
   readonly root: string
   readonly prefix: string
   readonly after: string
   readonly pageObjects: number
 }
 
-export async function listDirectory(disk: Disk, wanted: Wanted): Promise<ObjectList> {
+export async function listDirectory(disk: Disk, wanted: ListQuery): Promise<ObjectList> {
   const objects: ListedObject[] = []
   for await (const object of walk(disk, wanted, '')) {
     if (objects.length === wanted.pageObjects) return { objects, more: true }
@@ -21,7 +21,7 @@ export async function listDirectory(disk: Disk, wanted: Wanted): Promise<ObjectL
 }
 
 /** `below` is '' or a directory name with a trailing slash. */
-async function* walk(disk: Disk, wanted: Wanted, below: string): AsyncIterable<ListedObject> {
+async function* walk(disk: Disk, wanted: ListQuery, below: string): AsyncIterable<ListedObject> {
   const { root, prefix, after } = wanted
   const entries = await disk.list(`${root}/${below}`.replace(/\/$/, '')).catch(noneIfGone)
   // The trailing slash makes a directory sort where the names of its objects do.

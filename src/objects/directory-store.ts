@@ -14,10 +14,10 @@ import {
   type ObjectStore,
   ObjectStoreError,
   type ObjectStoreErrorCode,
-  PAGE_OBJECTS,
-  PIECE_BYTES,
+  LIST_PAGE_OBJECTS_MAX,
+  BODY_READ_BYTES_MAX,
 } from './object-store.ts'
-import { readPiece } from './object-body.ts'
+import { readBodyRange } from './object-body.ts'
 
 /** Directory for temporary files. It cannot clash with an object, because no segment of an object name begins with a dot. */
 const UNFINISHED = '.unfinished'
@@ -25,9 +25,9 @@ const UNFINISHED = '.unfinished'
 const UNFINISHED_MS_MAX = 24 * 3_600_000
 const SWEEP_INTERVAL_MS = 6 * 3_600_000
 /** Clock differences below this are ignored, because file systems round timestamps and a write takes time. */
-const CLOCKS_AGREE_MS = 10_000
+const CLOCK_SKEW_TOLERANCE_MS = 10_000
 /** Rename attempts. Another node may remove a directory that has just become empty while this node is about to use it. */
-const NAMING_TRIES = 10
+const RENAME_ATTEMPTS_MAX = 10
 
 const PERMISSIONS_ADVICE =
   "; check the directory's owner and mode, and under systemd the unit's ReadWritePaths and UMask (docs/operations/object-stores.md)"
@@ -53,11 +53,11 @@ export class DirectoryStore implements ObjectStore {
     this.#disk = env.disk
     this.#clock = env.clock
     this.#random = env.random
-    this.#pageObjects = options.pageObjects ?? PAGE_OBJECTS
+    this.#pageObjects = options.pageObjects ?? LIST_PAGE_OBJECTS_MAX
   }
 
   put(name: string, body: ObjectBody): Promise<void> {
-    return this.#doing(`write ${name}`, async () => {
+    return this.#withStoreErrors(`write ${name}`, async () => {
       checkObjectName(name)
       const unfinished = `${this.#root}/${UNFINISHED}/${this.#randomText()}`
       const file = await this.#create(unfinished)
@@ -69,7 +69,7 @@ export class DirectoryStore implements ObjectStore {
         } finally {
           await file.close()
         }
-        await this.#giveName(unfinished, name)
+        await this.#renameIntoPlace(unfinished, name)
         await this.#confirm(name, body.bytes)
       } catch (error) {
         // If the removal fails too, a later sweep deletes the file.
@@ -80,7 +80,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   get(name: string, range?: ByteRange): Promise<Uint8Array> {
-    return this.#doing(
+    return this.#withStoreErrors(
       `read ${name}`,
       async () => {
         checkObjectName(name)
@@ -110,7 +110,7 @@ export class DirectoryStore implements ObjectStore {
   async delete(names: readonly string[]): Promise<void> {
     names.forEach(checkObjectName)
     for (const name of names) {
-      await this.#doing(`delete ${name}`, async () => {
+      await this.#withStoreErrors(`delete ${name}`, async () => {
         await this.#remove(`${this.#root}/${name}`)
         await this.#removeEmpty(name)
       })
@@ -118,7 +118,7 @@ export class DirectoryStore implements ObjectStore {
   }
 
   list(prefix: string, after = ''): Promise<ObjectList> {
-    return this.#doing('list objects', async () => {
+    return this.#withStoreErrors('list objects', async () => {
       await this.#checkRoot()
       const { objects, more } = await listDirectory(this.#disk, {
         root: this.#root,
@@ -145,7 +145,7 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
-  async #giveName(unfinished: string, name: string): Promise<void> {
+  async #renameIntoPlace(unfinished: string, name: string): Promise<void> {
     const directories = parentsOf(name).map((parent) => `${this.#root}${parent}`)
     for (let tries = 1; ; tries++) {
       try {
@@ -157,7 +157,7 @@ export class DirectoryStore implements ObjectStore {
         for (const directory of directories) await this.#disk.syncDirectory(directory)
         return
       } catch (error) {
-        if (!isMissing(error) || tries === NAMING_TRIES) throw error
+        if (!isMissing(error) || tries === RENAME_ATTEMPTS_MAX) throw error
       }
     }
   }
@@ -200,7 +200,7 @@ export class DirectoryStore implements ObjectStore {
     if (serverMs === undefined) return
     this.#sweepAtMs = this.#clock.monotonicMs() + SWEEP_INTERVAL_MS
     const aheadMs = Math.round(serverMs - this.#clock.nowMs())
-    this.#aheadMs = Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs
+    this.#aheadMs = Math.abs(aheadMs) < CLOCK_SKEW_TOLERANCE_MS ? 0 : aheadMs
     const directory = `${this.#root}/${UNFINISHED}`
     for (const { name, kind } of await this.#disk.list(directory)) {
       // An NFS client renames a deleted file that is still open to .nfs…, and removes it itself.
@@ -221,7 +221,11 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /** Runs `work` and maps disk errors to ObjectStoreError. `whatMissing` is the code for a missing path other than the root. */
-  async #doing<T>(what: string, work: () => Promise<T>, whatMissing: ObjectStoreErrorCode = 'unavailable'): Promise<T> {
+  async #withStoreErrors<T>(
+    what: string,
+    work: () => Promise<T>,
+    whatMissing: ObjectStoreErrorCode = 'unavailable',
+  ): Promise<T> {
     try {
       return await work()
     } catch (error) {
@@ -242,13 +246,13 @@ export class DirectoryStore implements ObjectStore {
  * Sync interval while writing an object. The node's journal may share the disk, and its syncs queue behind dirty pages: flushing a
  * whole segment at once would stall producers for a quarter of a second.
  */
-const SYNCED_BYTES = 4 * PIECE_BYTES
+const SYNC_INTERVAL_BYTES = 4 * BODY_READ_BYTES_MAX
 
 async function copyTo(file: DiskFile, body: ObjectBody): Promise<void> {
-  for (let from = 0; from < body.bytes; from += PIECE_BYTES) {
-    const to = Math.min(from + PIECE_BYTES, body.bytes)
-    await file.write(await readPiece(body, { from, to }), from)
-    if (to % SYNCED_BYTES === 0) await file.sync()
+  for (let from = 0; from < body.bytes; from += BODY_READ_BYTES_MAX) {
+    const to = Math.min(from + BODY_READ_BYTES_MAX, body.bytes)
+    await file.write(await readBodyRange(body, { from, to }), from)
+    if (to % SYNC_INTERVAL_BYTES === 0) await file.sync()
   }
 }
 

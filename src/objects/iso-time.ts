@@ -19,7 +19,7 @@ export function isoTimeOf(timeMs: number): string {
 }
 
 /** Parses an ISO timestamp or an HTTP date (`Tue, 27 Mar 2007 19:36:42 GMT`). Returns undefined if the text is invalid. */
-export function readTime(text: string | undefined): number | undefined {
+export function parseS3Time(text: string | undefined): number | undefined {
   const parsed = parsePointInTime(text ?? '', { nowMs: undefined, offsetMs: () => 0 })
   return parsed.ok ? parsed.timeMs : undefined
 }

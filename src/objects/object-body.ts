@@ -9,7 +9,7 @@ export function objectBody(bytes: Uint8Array): ObjectBody {
 }
 
 /** Reads a range and asserts its length, so that no object is ever written shorter than its manifest says. */
-export async function readPiece(body: ObjectBody, range: ByteRange): Promise<readonly Uint8Array[]> {
+export async function readBodyRange(body: ObjectBody, range: ByteRange): Promise<readonly Uint8Array[]> {
   const chunks = await body.read(range)
   const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
   assert(bytes === range.to - range.from, () => `${bytes} bytes for ${range.from} to ${range.to}`)

@@ -1,16 +1,16 @@
 // Metrics for requests to any kind of object store. Retries are not counted separately, but are included in a request's duration.
 
-import { SECONDS } from '../base/metrics/buckets.ts'
+import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
-import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
 /** Every node creates this, so that the metrics are registered before it has a store. */
 export class ObjectStoreMetrics {
-  readonly requests: Labelled<Counter>
-  readonly bytes: Labelled<Counter>
-  readonly durations: Labelled<Histogram>
+  readonly requests: LabelledInstruments<Counter>
+  readonly bytes: LabelledInstruments<Counter>
+  readonly durations: LabelledInstruments<Histogram>
 
   constructor(metrics: Metrics) {
     this.requests = metrics.counters({
@@ -29,7 +29,7 @@ export class ObjectStoreMetrics {
         help: 'Duration of requests to the object store, including retries',
         labels: ['request'],
       },
-      SECONDS,
+      SECONDS_BUCKETS,
     )
   }
 }

@@ -26,8 +26,8 @@ export interface ObjectStore {
 export interface ObjectBody {
   readonly bytes: number
   /**
-   * Returns exactly the requested range, which is at most `PIECE_BYTES` long. Ranges are requested in order, but start again from an
-   * earlier position when a part is resent. The returned chunks must not be modified afterwards.
+   * Returns exactly the requested range, which is at most `BODY_READ_BYTES_MAX` long. Ranges are requested in order, but start again from
+   * an earlier position when a part is resent. The returned chunks must not be modified afterwards.
    */
   read(range: ByteRange): Promise<readonly Uint8Array[]>
 }
@@ -53,9 +53,9 @@ export interface ListedObject {
 /** The most bytes that one `get` returns. Larger objects must be read in ranges. */
 export const GET_BYTES_MAX = 64 * 1024 * 1024
 /** The most objects in one `list` response. */
-export const PAGE_OBJECTS = 1000
+export const LIST_PAGE_OBJECTS_MAX = 1000
 /** The most bytes of its body that a `put` holds in memory. */
-export const PIECE_BYTES = 1024 * 1024
+export const BODY_READ_BYTES_MAX = 1024 * 1024
 
 /**
  * `not-found`: no such object.

@@ -6,7 +6,7 @@ import type { Env } from '../env/env.ts'
 import { readSmallFile } from '../env/small-file.ts'
 import { CheckedStore } from './checked-store.ts'
 import { DirectoryStore } from './directory-store.ts'
-import { ObjectStoreError, PAGE_OBJECTS } from './object-store.ts'
+import { ObjectStoreError, LIST_PAGE_OBJECTS_MAX } from './object-store.ts'
 import type { KeySource } from './s3-keys.ts'
 import { PART_BYTES, type S3Options } from './s3-options.ts'
 
@@ -29,7 +29,7 @@ export async function openObjectStore(
   if (address.kind === 'directory') {
     return new CheckedStore({ store: new DirectoryStore(address.path, env), env, probePrefix })
   }
-  const authorities = await authoritiesOf(configs, env)
+  const authorities = await readCaCertificates(configs, env)
   const [{ S3Client }, { S3Store }, { abortAbandonedUploads }, keys] = await Promise.all([
     import('./s3-client.ts'),
     import('./s3-store.ts'),
@@ -69,7 +69,7 @@ export function s3OptionsOf(
     }),
     usesProxy: configs['chronik.s3.proxy.enable'],
     partBytes: PART_BYTES,
-    pageObjects: PAGE_OBJECTS,
+    pageObjects: LIST_PAGE_OBJECTS_MAX,
   }
 }
 
@@ -87,13 +87,13 @@ async function keySourceOf(
   authorities: Uint8Array | undefined,
   env: ObjectStoreEnv,
 ): Promise<KeySource> {
-  const { fixedKeys, RenewedKeys } = await import('./s3-keys.ts')
+  const { staticKeySource, RefreshingKeySource } = await import('./s3-keys.ts')
   const accessKeyId = configs['chronik.s3.access.key.id']
   const secretAccessKey = configs['chronik.s3.secret.access.key']
-  if (accessKeyId !== '') return fixedKeys({ accessKeyId, secretAccessKey })
+  if (accessKeyId !== '') return staticKeySource({ accessKeyId, secretAccessKey })
   const roleArn = configs['chronik.s3.role.arn']
   if (roleArn !== '') {
-    const { keysOfWebIdentity } = await import('./s3-web-identity.ts')
+    const { assumeRoleWithWebIdentity } = await import('./s3-web-identity.ts')
     const identity = {
       roleArn,
       authorities,
@@ -101,16 +101,19 @@ async function keySourceOf(
       endpoint: configs['chronik.s3.sts.endpoint'] || awsEndpoint('sts', regionOf(configs)),
       tokenFile: configs['chronik.s3.web.identity.token.file'],
     }
-    return new RenewedKeys(() => keysOfWebIdentity(identity, env), env.clock)
+    return new RefreshingKeySource(() => assumeRoleWithWebIdentity(identity, env), env.clock)
   }
-  const { keysOfAddress, keysOfFile } = await import('./s3-key-sources.ts')
+  const { fetchS3KeysFromUrl, loadS3KeysFromFile } = await import('./s3-key-sources.ts')
   const file = configs['chronik.s3.credentials.file']
   const from = { url: configs['chronik.s3.credentials.url'], tokenFile: configs['chronik.s3.credentials.token.file'] }
-  const read = () => (file === '' ? keysOfAddress(from, env) : keysOfFile(file, env))
-  return new RenewedKeys(read, env.clock)
+  const read = () => (file === '' ? fetchS3KeysFromUrl(from, env) : loadS3KeysFromFile(file, env))
+  return new RefreshingKeySource(read, env.clock)
 }
 
-async function authoritiesOf(configs: ObjectStoreConfigs, { disk }: ObjectStoreEnv): Promise<Uint8Array | undefined> {
+async function readCaCertificates(
+  configs: ObjectStoreConfigs,
+  { disk }: ObjectStoreEnv,
+): Promise<Uint8Array | undefined> {
   const path = configs['chronik.s3.truststore.location']
   if (path === '') return undefined
   try {

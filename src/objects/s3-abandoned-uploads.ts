@@ -1,9 +1,9 @@
 // Multipart uploads whose node died before it completed or aborted them. Their parts are billed, and no listing of objects shows them.
 
 import { isObjectName } from '../base/object-name.ts'
-import { readTime } from './iso-time.ts'
+import { parseS3Time } from './iso-time.ts'
 import type { S3Client } from './s3-client.ts'
-import { elementOf, elementsOf } from './s3-xml.ts'
+import { xmlElementText, xmlElements } from './s3-xml.ts'
 
 /** Far longer than an upload takes. Aborting a live one loses nothing: its put fails, and is repeated. */
 const AGE_MS_MIN = 24 * 3_600_000
@@ -29,11 +29,11 @@ export async function abortAbandonedUploads(client: S3Client, folder: string): P
       result: 'ListMultipartUploadsResult',
     })
     const xml = new TextDecoder().decode(body)
-    const nowMs = readTime(headers['date']) ?? -Infinity
-    for (const upload of elementsOf(xml, 'Upload')) {
-      const [key = '', uploadId] = [elementOf(upload, 'Key'), elementOf(upload, 'UploadId')]
+    const nowMs = parseS3Time(headers['date']) ?? -Infinity
+    for (const upload of xmlElements(xml, 'Upload')) {
+      const [key = '', uploadId] = [xmlElementText(upload, 'Key'), xmlElementText(upload, 'UploadId')]
       const name = key.slice(root.length)
-      const isOld = (readTime(elementOf(upload, 'Initiated')) ?? Infinity) <= nowMs - AGE_MS_MIN
+      const isOld = (parseS3Time(xmlElementText(upload, 'Initiated')) ?? Infinity) <= nowMs - AGE_MS_MIN
       // Without an upload id, the DELETE would remove the object of that name.
       if (!isOld || !uploadId || !key.startsWith(prefix) || !isObjectName(name)) continue
       const doing = `abort the multipart upload of ${name}`
@@ -42,10 +42,10 @@ export async function abortAbandonedUploads(client: S3Client, folder: string): P
       // Another node may have aborted the upload first.
       else if (!['NoSuchUpload', 'NoSuchKey'].includes(outcome.reason)) throw outcome.error
     }
-    if (elementOf(xml, 'IsTruncated') !== 'true') break
+    if (xmlElementText(xml, 'IsTruncated') !== 'true') break
     markers = {
-      'key-marker': elementOf(xml, 'NextKeyMarker') ?? '',
-      'upload-id-marker': elementOf(xml, 'NextUploadIdMarker') ?? '',
+      'key-marker': xmlElementText(xml, 'NextKeyMarker') ?? '',
+      'upload-id-marker': xmlElementText(xml, 'NextUploadIdMarker') ?? '',
     }
   }
   return aborted

@@ -3,8 +3,8 @@
 
 import { createHash } from 'node:crypto'
 import { crc32c } from '../base/crc32c.ts'
-import { readPiece } from './object-body.ts'
-import { type ByteRange, type ObjectBody, PIECE_BYTES } from './object-store.ts'
+import { readBodyRange } from './object-body.ts'
+import { type ByteRange, type ObjectBody, BODY_READ_BYTES_MAX } from './object-store.ts'
 import type { S3Options } from './s3-options.ts'
 
 /** User metadata of an object that was written in one request. A reader of the whole object compares it. */
@@ -39,7 +39,7 @@ export function crc32cText(crc: number): string {
 
 /** Yields the range piece by piece, so that at most one piece is in memory. */
 export async function* chunksOf(body: ObjectBody, range: ByteRange): AsyncIterable<Uint8Array> {
-  for (let from = range.from; from < range.to; from += PIECE_BYTES) {
-    yield* await readPiece(body, { from, to: Math.min(from + PIECE_BYTES, range.to) })
+  for (let from = range.from; from < range.to; from += BODY_READ_BYTES_MAX) {
+    yield* await readBodyRange(body, { from, to: Math.min(from + BODY_READ_BYTES_MAX, range.to) })
   }
 }

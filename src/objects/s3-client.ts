@@ -4,13 +4,13 @@ import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingAnswer, OutgoingBody, OutgoingRequest } from '../env/outgoing-http.ts'
 import { backoffMs, Deadline, sleepFor, wideJitter } from '../env/retry.ts'
-import { readTime } from './iso-time.ts'
+import { parseS3Time } from './iso-time.ts'
 import type { ByteRange } from './object-store.ts'
-import { refusalOf, refusalOfDefect, refusalOfNetwork, type S3Refusal } from './s3-errors.ts'
+import { s3FailureOfResponse, s3FailureOfBadResponse, s3FailureOfNetError, type S3Failure } from './s3-errors.ts'
 import type { KeySource } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
 import { encodedPath, encodedQuery, sha256, signedHeaders, type S3Keys, UNSIGNED_PAYLOAD } from './s3-signature.ts'
-import { isDocument, rootOf } from './s3-xml.ts'
+import { isCompleteXmlDocument, xmlRootName } from './s3-xml.ts'
 
 export interface S3Request {
   /** Describes the operation in error messages, for example `read a/b`. */
@@ -37,20 +37,20 @@ export interface S3Request {
 
 export type S3Env = Pick<Env, 'clock' | 'timers' | 'random' | 'outgoingHttp'>
 
-const PAUSE_MS = 15_000
+const IDLE_TIMEOUT_MS = 15_000
 /** No upload is given more time than its bytes take at 256 kbit/s. */
 const UPLOAD_BYTES_PER_MS_MIN = 32
 const ERROR_BYTES_MAX = 64 * 1024
 const TRIES_MAX = 8
 /** Clock differences below this are ignored, because the Date header has whole seconds and a response takes time to arrive. */
-const CLOCKS_AGREE_MS = 10_000
+const CLOCK_SKEW_TOLERANCE_MS = 10_000
 /** No retry starts after this time, except within the first `TRIES_MIN` attempts, since one lost response may use up most of it. */
-const PATIENCE_MS = 60_000
+const RETRY_DEADLINE_MS = 60_000
 const TRIES_MIN = 3
 const BACKOFF_MS = { soon: 100, slowly: 500 }
 const BACKOFF_MS_MAX = 20_000
 /** Uploads of at least this size send `Expect: 100-continue`, so that the store can reject them before the body is sent. */
-const ASKED_BYTES_MIN = 1024 * 1024
+const EXPECT_CONTINUE_BYTES_MIN = 1024 * 1024
 
 /** Content-Range decides, not the status alone: `rclone serve s3` sends a range with status 200. */
 export const isWholeObject = ({ status, headers }: OutgoingAnswer): boolean =>
@@ -70,7 +70,7 @@ export class S3Client {
    * How long the store may seem silent during an upload. Socket buffers and proxies hide the progress of megabytes, so this doubles
    * whenever an upload times out, until a large one is quick again.
    */
-  #uploadPauseMs = PAUSE_MS
+  #uploadIdleTimeoutMs = IDLE_TIMEOUT_MS
 
   constructor(options: S3Options, keys: KeySource, env: S3Env) {
     this.options = options
@@ -87,10 +87,10 @@ export class S3Client {
   }
 
   /** How far the store's clock is ahead of ours, going by a fresh response's Date header. 0 if the clocks agree or there is no header. */
-  aheadMs({ headers }: OutgoingAnswer): number {
+  clockSkewMsOf({ headers }: OutgoingAnswer): number {
     const nowMs = this.#env.clock.nowMs()
-    const aheadMs = (readTime(headers['date']) ?? nowMs) - nowMs
-    return Math.abs(aheadMs) < CLOCKS_AGREE_MS ? 0 : aheadMs
+    const aheadMs = (parseS3Time(headers['date']) ?? nowMs) - nowMs
+    return Math.abs(aheadMs) < CLOCK_SKEW_TOLERANCE_MS ? 0 : aheadMs
   }
 
   /** Resolves with a success response. Fails with ObjectStoreError, or with any error from reading the body. */
@@ -101,8 +101,8 @@ export class S3Client {
   }
 
   /** Like `send`, but returns a failure instead of throwing it. */
-  async trySend(request: S3Request): Promise<OutgoingAnswer | S3Refusal> {
-    const deadline = new Deadline(this.#env.clock, PATIENCE_MS)
+  async trySend(request: S3Request): Promise<OutgoingAnswer | S3Failure> {
+    const deadline = new Deadline(this.#env.clock, RETRY_DEADLINE_MS)
     for (let tries = 1; ; tries++) {
       const keys = await this.#keys.current()
       const outcome = await this.#sendOnce(request, keys)
@@ -113,7 +113,7 @@ export class S3Client {
     }
   }
 
-  async #sendOnce(request: S3Request, keys: S3Keys): Promise<OutgoingAnswer | S3Refusal> {
+  async #sendOnce(request: S3Request, keys: S3Keys): Promise<OutgoingAnswer | S3Failure> {
     const { doing, method, name, query = {}, body, range } = request
     const headers = { ...request.headers, ...(range && { range: `bytes=${range.from}-${range.to - 1}` }) }
     const { bucket, isInPath, prefix, region, authorities, usesProxy = false } = this.options
@@ -126,9 +126,9 @@ export class S3Client {
       query: encodedQuery(query),
       payload: typeof body === 'object' ? UNSIGNED_PAYLOAD : sha256(body ?? ''),
     }
-    const asks = typeof body === 'object' && body.bytes >= ASKED_BYTES_MIN
+    const asks = typeof body === 'object' && body.bytes >= EXPECT_CONTINUE_BYTES_MIN
     const uploadMs = typeof body === 'object' ? Math.floor(body.bytes / UPLOAD_BYTES_PER_MS_MIN) : 0
-    const timeoutMs = request.pauseMs ?? Math.min(this.#uploadPauseMs, PAUSE_MS + uploadMs)
+    const timeoutMs = request.pauseMs ?? Math.min(this.#uploadIdleTimeoutMs, IDLE_TIMEOUT_MS + uploadMs)
     const startMs = this.#env.clock.monotonicMs()
     try {
       const answer = await this.#env.outgoingHttp.send({
@@ -147,38 +147,38 @@ export class S3Client {
         ...(authorities === undefined ? {} : { authorities }),
         ...(range && { rangeOfWhole: range }),
       })
-      const isQuick = this.#env.clock.monotonicMs() - startMs < PAUSE_MS / 2
-      if (asks && isQuick && answer.status < 300) this.#uploadPauseMs = PAUSE_MS
+      const isQuick = this.#env.clock.monotonicMs() - startMs < IDLE_TIMEOUT_MS / 2
+      if (asks && isQuick && answer.status < 300) this.#uploadIdleTimeoutMs = IDLE_TIMEOUT_MS
       if (range !== undefined && isWholeObject(answer) && answer.body.length > 0) this.hasIgnoredRange = true
-      return (await this.#refusalOf(answer, request)) ?? answer
+      return (await this.#failureOf(answer, request)) ?? answer
     } catch (error) {
       if (!(error instanceof NetError)) throw error
       if (uploadMs > 0 && error.code === 'ETIMEDOUT') {
-        this.#uploadPauseMs = Math.max(this.#uploadPauseMs, 2 * timeoutMs)
+        this.#uploadIdleTimeoutMs = Math.max(this.#uploadIdleTimeoutMs, 2 * timeoutMs)
       }
-      return refusalOfNetwork(error, doing, this.options)
+      return s3FailureOfNetError(error, doing, this.options)
     }
   }
 
   /** S3 may send status 200 before it knows the outcome, and then an error, a part of the result, or nothing. */
-  async #refusalOf(answer: OutgoingAnswer, request: S3Request): Promise<S3Refusal | undefined> {
+  async #failureOf(answer: OutgoingAnswer, request: S3Request): Promise<S3Failure | undefined> {
     const { doing, method, name, result } = request
     const { status } = answer
     // An object's content is arbitrary and may look like an S3 error.
     const isObject = method === 'GET' && name !== undefined
     const xml = isObject ? '' : new TextDecoder().decode(answer.body)
-    if (status < 200 || status >= 300 || rootOf(xml) === 'Error') {
-      return refusalOf(answer, request, this.options)
+    if (status < 200 || status >= 300 || xmlRootName(xml) === 'Error') {
+      return s3FailureOfResponse(answer, request, this.options)
     }
     const defect =
-      result === undefined || isDocument(xml, result)
+      result === undefined || isCompleteXmlDocument(xml, result)
         ? await request.defectOf?.(answer)
         : `its ${answer.body.length} bytes are not a complete ${result}`
-    return defect === undefined ? undefined : refusalOfDefect(status, defect, doing)
+    return defect === undefined ? undefined : s3FailureOfBadResponse(status, defect, doing)
   }
 
   /** Returns the delay before the next attempt, or undefined if a retry would not help. */
-  async #waitMs(refusal: S3Refusal, keys: S3Keys, tries: number): Promise<number | undefined> {
+  async #waitMs(refusal: S3Failure, keys: S3Keys, tries: number): Promise<number | undefined> {
     const { retry, afterMs, storeTimeMs, isAboutKeys } = refusal
     if (isAboutKeys === true) return (await this.#keys.renew(keys)) ? 0 : undefined
     if (retry === 'at-once') {

@@ -3,36 +3,36 @@
 import { createHash } from 'node:crypto'
 import type { S3Client } from './s3-client.ts'
 import { BAD_RESPONSE } from './s3-errors.ts'
-import { deletionOf, elementOf, elementsOf } from './s3-xml.ts'
+import { deleteObjectsXml, xmlElementText, xmlElements } from './s3-xml.ts'
 
 /** S3's limit on keys per DeleteObjects request. */
-const AT_ONCE = 1000
+const BULK_KEYS_MAX = 1000
 const SINGLE_AT_A_TIME = 8
 
 export class S3Deletion {
   readonly #client: S3Client
   /** Whether the store supports bulk deletion. Undefined until it has been tried. */
-  #isBulkKnown: boolean | undefined
+  #supportsBulk: boolean | undefined
 
   constructor(client: S3Client) {
     this.#client = client
   }
 
   async delete(names: readonly string[]): Promise<void> {
-    for (let from = 0; from < names.length; from += AT_ONCE) {
-      const some = names.slice(from, from + AT_ONCE)
-      const left = some.length > 1 ? await this.#deleteTogether(some) : some
+    for (let from = 0; from < names.length; from += BULK_KEYS_MAX) {
+      const some = names.slice(from, from + BULK_KEYS_MAX)
+      const left = some.length > 1 ? await this.#deleteInBulk(some) : some
       await this.#deleteSingly(left)
       // The bulk request was rejected but single deletions worked, so the store lacks bulk deletion.
-      if (left === some && some.length > 1) this.#isBulkKnown ??= false
+      if (left === some && some.length > 1) this.#supportsBulk ??= false
     }
   }
 
   /** Tries a bulk deletion, and returns the names that still have to be deleted. */
-  async #deleteTogether(names: readonly string[]): Promise<readonly string[]> {
-    if (this.#isBulkKnown === false) return names
+  async #deleteInBulk(names: readonly string[]): Promise<readonly string[]> {
+    if (this.#supportsBulk === false) return names
     const { prefix } = this.#client.options
-    const body = deletionOf(names.map((name) => `${prefix}${name}`))
+    const body = deleteObjectsXml(names.map((name) => `${prefix}${name}`))
     const outcome = await this.#client.trySend({
       doing: `delete ${names.length} objects`,
       method: 'POST',
@@ -40,17 +40,17 @@ export class S3Deletion {
       body,
       // Most stores require Content-MD5 here, even if they support other checksums.
       headers: { 'content-md5': createHash('md5').update(body).digest('base64') },
-      bytesMax: 1024 * AT_ONCE,
+      bytesMax: 1024 * BULK_KEYS_MAX,
       result: 'DeleteResult',
     })
     if (!('status' in outcome)) {
       if (outcome.error.code === 'refused' || outcome.reason === BAD_RESPONSE) return names
       throw outcome.error
     }
-    this.#isBulkKnown = true
+    this.#supportsBulk = true
     // The response lists the keys that failed. Each is retried singly, which either succeeds or reports the reason.
-    const refused = elementsOf(new TextDecoder().decode(outcome.body), 'Error')
-    const keys = new Set(refused.map((error) => elementOf(error, 'Key')))
+    const refused = xmlElements(new TextDecoder().decode(outcome.body), 'Error')
+    const keys = new Set(refused.map((error) => xmlElementText(error, 'Key')))
     const left = names.filter((name) => keys.has(`${prefix}${name}`))
     // An error that names none of the keys may be about any of them.
     return left.length < keys.size ? names : left

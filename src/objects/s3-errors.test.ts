@@ -7,8 +7,8 @@ import { Simulation } from '../env/sim/simulation.ts'
 import { failsAs } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { ObjectStoreError, type ObjectStoreErrorCode } from './object-store.ts'
-import { refusalOf, type S3Refusal } from './s3-errors.ts'
-import { elementsOf } from './s3-xml.ts'
+import { s3FailureOfResponse, type S3Failure } from './s3-errors.ts'
+import { xmlElements } from './s3-xml.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 
 const READ = { doing: 'read a', method: 'GET' }
@@ -24,7 +24,7 @@ const error = (code: string, more = ''): string =>
   `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code><Message>it &amp; that</Message>${more}</Error>`
 
 test('error responses are classified', () => {
-  const meanings: readonly [number, string, ObjectStoreErrorCode, S3Refusal['retry']][] = [
+  const meanings: readonly [number, string, ObjectStoreErrorCode, S3Failure['retry']][] = [
     [404, error('NoSuchKey'), 'not-found', 'never'],
     [404, '', 'unavailable', 'soon'],
     [404, '<html>no such page</html>', 'refused', 'never'],
@@ -41,12 +41,12 @@ test('error responses are classified', () => {
     [429, '', 'unavailable', 'slowly'],
   ]
   for (const [status, text, code, retry] of meanings) {
-    const refusal = refusalOf(answer(status, text), READ, PLACE)
+    const refusal = s3FailureOfResponse(answer(status, text), READ, PLACE)
     assert.deepEqual([refusal.error.code, refusal.retry], [code, retry], `${status} ${text}`)
   }
-  const { error: told } = refusalOf(answer(400, error('SomethingNew')), READ, PLACE)
+  const { error: told } = s3FailureOfResponse(answer(400, error('SomethingNew')), READ, PLACE)
   assert.equal(told.message, 'read a: SomethingNew, it & that (status 400)')
-  const moved = refusalOf(answer(301, '', { 'x-amz-bucket-region': 'there' }), READ, PLACE)
+  const moved = s3FailureOfResponse(answer(301, '', { 'x-amz-bucket-region': 'there' }), READ, PLACE)
   assert.match(moved.error.message, /set chronik\.s3\.region=there/)
 })
 
@@ -68,7 +68,7 @@ async function answering(
 
 test("the store's own error is passed on, without control characters", () => {
   const xml = '<Error><Code>AccessDenied</Code><Message>no kms:Decrypt&#27;[2J</Message></Error>'
-  const { error: told } = refusalOf(answer(403, xml, { 'x-amz-request-id': 'R1' }), READ, PLACE)
+  const { error: told } = s3FailureOfResponse(answer(403, xml, { 'x-amz-request-id': 'R1' }), READ, PLACE)
   assert.match(told.message, /AccessDenied, no kms:Decrypt \[2J \(status 403, request id R1\); check/)
 })
 
@@ -117,15 +117,15 @@ test('a range response with the wrong length or position is rejected', () =>
   ))
 
 test('a response that is not S3 XML does no harm', () => {
-  const { error: told } = refusalOf(
+  const { error: told } = s3FailureOfResponse(
     answer(400, '<Error><Code>New&#x110000;&constructor;&#65;</Code></Error>'),
     READ,
     PLACE,
   )
   assert.equal(told.message, 'read a: New&#x110000;&constructor;A (status 400)')
-  assert.deepEqual(elementsOf('<A>1</A><A>2</A><A>3', 'A'), ['1', '2'])
+  assert.deepEqual(xmlElements('<A>1</A><A>2</A><A>3', 'A'), ['1', '2'])
   // Scanning to the end for each unclosed tag would take an hour.
-  assert.deepEqual(elementsOf('<Contents>'.repeat(1_600_000), 'Contents'), [])
+  assert.deepEqual(xmlElements('<Contents>'.repeat(1_600_000), 'Contents'), [])
 })
 
 test('a large object is written once credentials are available again', () =>

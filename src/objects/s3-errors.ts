@@ -2,12 +2,12 @@
 
 import type { NetError } from '../env/network.ts'
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
-import { readTime } from './iso-time.ts'
+import { parseS3Time } from './iso-time.ts'
 import { type ObjectStoreErrorCode, ObjectStoreError } from './object-store.ts'
 import type { S3Options } from './s3-options.ts'
-import { elementOf } from './s3-xml.ts'
+import { xmlElementText } from './s3-xml.ts'
 
-export interface S3Refusal {
+export interface S3Failure {
   /** S3's error code, a network error code, or `BAD_RESPONSE`. */
   readonly reason: string
   readonly error: ObjectStoreError
@@ -24,19 +24,23 @@ export interface S3Refusal {
 /** The failure reason for a response that has a success status but invalid content. */
 export const BAD_RESPONSE = 'BadResponse'
 
-type Place = Pick<S3Options, 'bucket' | 'endpoint' | 'region'>
+type BucketLocation = Pick<S3Options, 'bucket' | 'endpoint' | 'region'>
 
 interface Meaning {
   readonly code: ObjectStoreErrorCode
-  readonly retry?: S3Refusal['retry']
+  readonly retry?: S3Failure['retry']
   readonly isAboutKeys?: boolean
   /** Advice for the operator, appended to the store's own error message. */
-  readonly advice?: (place: Place, xml: string, bucketRegion?: string) => string
+  readonly advice?: (place: BucketLocation, xml: string, bucketRegion?: string) => string
 }
 
 const KEYS_SETTINGS =
   'chronik.s3.access.key.id and chronik.s3.secret.access.key, or the keys in chronik.s3.credentials.file'
-const refusedKeys = (advice: (place: Place) => string): Meaning => ({ code: 'refused', isAboutKeys: true, advice })
+const refusedKeys = (advice: (place: BucketLocation) => string): Meaning => ({
+  code: 'refused',
+  isAboutKeys: true,
+  advice,
+})
 
 const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
   Object.entries<Meaning>({
@@ -81,38 +85,38 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
   }),
 )
 
-function wrongRegion({ bucket, region }: Place, xml: string, told?: string): string {
-  const right = told ?? elementOf(xml, 'Region')
-  const place = elementOf(xml, 'Endpoint')
+function wrongRegion({ bucket, region }: BucketLocation, xml: string, told?: string): string {
+  const right = told ?? xmlElementText(xml, 'Region')
+  const place = xmlElementText(xml, 'Endpoint')
   if (right !== undefined) return `bucket ${bucket} is in region ${right}: set chronik.s3.region=${right}`
   const where = place === undefined ? '' : `; the store names ${place}`
   return `bucket ${bucket} is not in region ${region}: correct chronik.s3.region or chronik.s3.endpoint${where}`
 }
 
 /** Classifies a response whose status or body indicates an error. */
-export function refusalOf(
+export function s3FailureOfResponse(
   answer: OutgoingAnswer,
   { doing, method }: { readonly doing: string; readonly method: string },
-  place: Place,
-): S3Refusal {
+  place: BucketLocation,
+): S3Failure {
   const { status, headers } = answer
   const xml = new TextDecoder().decode(answer.body)
-  const reason = elementOf(xml, 'Code') ?? reasonOf(status, method, xml)
+  const reason = xmlElementText(xml, 'Code') ?? reasonOf(status, method, xml)
   const meaning = MEANINGS.get(reason) ?? meaningOf(status, xml)
-  const message = elementOf(xml, 'Message')
-  const requestId = headers['x-amz-request-id'] ?? elementOf(xml, 'RequestId')
+  const message = xmlElementText(xml, 'Message')
+  const requestId = headers['x-amz-request-id'] ?? xmlElementText(xml, 'RequestId')
   const advice = meaning.advice?.(place, xml, headers['x-amz-bucket-region'])
   const text =
-    `${doing}: ${serverText(reason)}${message ? `, ${serverText(message)}` : ''} ` +
-    `(status ${status}${requestId ? `, request id ${serverText(requestId)}` : ''})` +
-    (advice === undefined ? '' : `; ${serverText(advice)}`)
+    `${doing}: ${sanitizeServerText(reason)}${message ? `, ${sanitizeServerText(message)}` : ''} ` +
+    `(status ${status}${requestId ? `, request id ${sanitizeServerText(requestId)}` : ''})` +
+    (advice === undefined ? '' : `; ${sanitizeServerText(advice)}`)
   const seconds = Number(headers['retry-after'])
   return {
     reason,
     error: new ObjectStoreError(meaning.code, text),
     retry: meaning.retry ?? 'never',
     afterMs: seconds > 0 ? seconds * 1000 : undefined,
-    storeTimeMs: reason === 'RequestTimeTooSkewed' ? readTime(headers['date']) : undefined,
+    storeTimeMs: reason === 'RequestTimeTooSkewed' ? parseS3Time(headers['date']) : undefined,
     isAboutKeys: meaning.isAboutKeys ?? false,
   }
 }
@@ -120,7 +124,7 @@ export function refusalOf(
 const FOREIGN_TEXT_MAX = 1000
 
 /** A server's text, made safe for a log line or a terminal. */
-export function serverText(text: string): string {
+export function sanitizeServerText(text: string): string {
   return text.slice(0, FOREIGN_TEXT_MAX).replaceAll(/\p{C}+/gu, ' ')
 }
 
@@ -142,13 +146,13 @@ function meaningOf(status: number, text: string): Meaning {
 }
 
 /** Builds the failure for a success response that is truncated or malformed. */
-export function refusalOfDefect(status: number, defect: string, doing: string): S3Refusal {
-  const text = `${doing}: the store's response has status ${status}, but ${serverText(defect)}`
+export function s3FailureOfBadResponse(status: number, defect: string, doing: string): S3Failure {
+  const text = `${doing}: the store's response has status ${status}, but ${sanitizeServerText(defect)}`
   return { reason: BAD_RESPONSE, error: new ObjectStoreError('unavailable', text), retry: 'soon' }
 }
 
 /** Classifies the network error of a request that got no response. */
-export function refusalOfNetwork(error: NetError, doing: string, { endpoint }: Place): S3Refusal {
+export function s3FailureOfNetError(error: NetError, doing: string, { endpoint }: BucketLocation): S3Failure {
   const { code, message } = error
   if (/CERT|UNABLE_TO/.test(code)) {
     const advice = 'set chronik.s3.truststore.location to the certificate of its CA'
@@ -164,7 +168,7 @@ export function refusalOfNetwork(error: NetError, doing: string, { endpoint }: P
   }
   return refused('unavailable', 'soon', `${endpoint} can not be reached (${message})`)
 
-  function refused(kind: ObjectStoreErrorCode, retry: S3Refusal['retry'], said: string): S3Refusal {
+  function refused(kind: ObjectStoreErrorCode, retry: S3Failure['retry'], said: string): S3Failure {
     return { reason: code, error: new ObjectStoreError(kind, `${doing}: ${said}`), retry }
   }
 }

@@ -5,10 +5,10 @@ import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingRequest } from '../env/outgoing-http.ts'
 import { readSmallFile } from '../env/small-file.ts'
-import { readTime } from './iso-time.ts'
+import { parseS3Time } from './iso-time.ts'
 import { ObjectStoreError } from './object-store.ts'
-import { serverText } from './s3-errors.ts'
-import type { ReadKeys } from './s3-keys.ts'
+import { sanitizeServerText } from './s3-errors.ts'
+import type { ExpiringS3Keys } from './s3-keys.ts'
 
 const ANSWER_MS_MAX = 5_000
 const ANSWER_BYTES_MAX = 64 * 1024
@@ -17,7 +17,7 @@ const INSTANCE = /^(https?:\/\/[^/]+\/latest)\/meta-data\//
 const INSTANCE_TOKEN_SECONDS = 300
 
 /** Parses an AWS credentials file (`aws_access_key_id = …`). Uses the `default` profile, or else the first one. */
-export function readKeysFile(text: string): ReadKeys | undefined {
+export function parseAwsCredentialsFile(text: string): ExpiringS3Keys | undefined {
   const profiles = text.split(/^(?=\s*\[)/m).filter((part) => part.includes('aws_access_key_id'))
   const profile = profiles.find((part) => /^\s*\[\s*default\s*\]/.test(part)) ?? profiles[0] ?? ''
   const value = (name: string): string | undefined =>
@@ -29,8 +29,8 @@ export function readKeysFile(text: string): ReadKeys | undefined {
 }
 
 /** Fails with ObjectStoreError. */
-export async function keysOfFile(path: string, env: Pick<Env, 'disk'>): Promise<ReadKeys> {
-  const read = readKeysFile(await settingFileText(path, 'chronik.s3.credentials.file', env))
+export async function loadS3KeysFromFile(path: string, env: Pick<Env, 'disk'>): Promise<ExpiringS3Keys> {
+  const read = parseAwsCredentialsFile(await readConfiguredFile(path, 'chronik.s3.credentials.file', env))
   if (read !== undefined) return read
   throw new ObjectStoreError(
     'refused',
@@ -39,10 +39,10 @@ export async function keysOfFile(path: string, env: Pick<Env, 'disk'>): Promise<
 }
 
 /** Fails with ObjectStoreError. */
-export async function keysOfAddress(
+export async function fetchS3KeysFromUrl(
   { url, tokenFile }: { readonly url: string; readonly tokenFile: string },
   env: Pick<Env, 'disk' | 'outgoingHttp'>,
-): Promise<ReadKeys> {
+): Promise<ExpiringS3Keys> {
   const setting = 'chronik.s3.credentials.url'
   const ask = async (at: string, more: Partial<OutgoingRequest> = {}): Promise<string> => {
     const bounds = { timeoutMs: ANSWER_MS_MAX, bytesMax: ANSWER_BYTES_MAX }
@@ -51,7 +51,7 @@ export async function keysOfAddress(
       const text = new TextDecoder().decode(body)
       if (status === 200 && text.trim() !== '') return text
       // An error body may echo the request's token, and any other body may contain credentials.
-      const said = status >= 400 ? `: ${serverText(withoutTokens(text, more.headers))}` : ' and no credentials'
+      const said = status >= 400 ? `: ${sanitizeServerText(withoutTokens(text, more.headers))}` : ' and no credentials'
       throw new ObjectStoreError('unavailable', `${setting}: ${at} responded with status ${status}${said}`)
     } catch (error) {
       if (!(error instanceof NetError)) throw error
@@ -67,12 +67,12 @@ export async function keysOfAddress(
     })
   }
   if (tokenFile !== '') {
-    const token = await settingFileText(tokenFile, 'chronik.s3.credentials.token.file', env)
+    const token = await readConfiguredFile(tokenFile, 'chronik.s3.credentials.token.file', env)
     headers['authorization'] = token.trim()
   }
   // A URL with a trailing slash returns the name of the machine's IAM role.
   const role = url.endsWith('/') ? (await ask(url, { headers })).trim() : ''
-  const read = readKeysAnswer(await ask(`${url}${role}`, { headers }))
+  const read = parseCredentialsResponse(await ask(`${url}${role}`, { headers }))
   if (read !== undefined) return read
   throw new ObjectStoreError('unavailable', `${setting}: the response of ${url} contains no complete credentials`)
 }
@@ -82,7 +82,7 @@ function withoutTokens(text: string, headers: OutgoingRequest['headers'] = {}): 
   return tokens.reduce<string>((left, token) => (token ? left.replaceAll(token, '[token]') : left), text)
 }
 
-function readKeysAnswer(text: string): ReadKeys | undefined {
+function parseCredentialsResponse(text: string): ExpiringS3Keys | undefined {
   try {
     const told = JSON.parse(text) as Readonly<Record<string, unknown>>
     const { AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey, Token: token } = told
@@ -93,7 +93,7 @@ function readKeysAnswer(text: string): ReadKeys | undefined {
     const expires = told['Expiration']
     return {
       keys: { accessKeyId, secretAccessKey, sessionToken: typeof token === 'string' ? token : undefined },
-      expiresMs: typeof expires === 'string' ? readTime(expires) : undefined,
+      expiresMs: typeof expires === 'string' ? parseS3Time(expires) : undefined,
     }
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof TypeError) return undefined
@@ -102,7 +102,7 @@ function readKeysAnswer(text: string): ReadKeys | undefined {
 }
 
 /** Reads the text of a file that a config refers to. Fails with ObjectStoreError. */
-export async function settingFileText(path: string, setting: string, { disk }: Pick<Env, 'disk'>): Promise<string> {
+export async function readConfiguredFile(path: string, setting: string, { disk }: Pick<Env, 'disk'>): Promise<string> {
   try {
     return new TextDecoder().decode(await readSmallFile(path, disk))
   } catch (error) {

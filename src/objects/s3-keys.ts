@@ -11,13 +11,13 @@ export interface KeySource {
   renew(keys: S3Keys): Promise<boolean>
 }
 
-export interface ReadKeys {
+export interface ExpiringS3Keys {
   readonly keys: S3Keys
   /** Undefined if the expiry time is unknown. */
   readonly expiresMs: number | undefined
 }
 
-export function fixedKeys(keys: S3Keys): KeySource {
+export function staticKeySource(keys: S3Keys): KeySource {
   return { current: () => Promise.resolve(keys), renew: () => Promise.resolve(false) }
 }
 
@@ -29,15 +29,15 @@ const AHEAD_MS = 5 * 60_000
 const PAUSE_MS = 5_000
 
 /** Caches keys and refreshes them before they expire. If a refresh fails, the cached keys are used while they are valid. */
-export class RenewedKeys implements KeySource {
-  readonly #read: () => Promise<ReadKeys>
+export class RefreshingKeySource implements KeySource {
+  readonly #read: () => Promise<ExpiringS3Keys>
   readonly #clock: Clock
-  #known: ReadKeys | undefined
+  #known: ExpiringS3Keys | undefined
   #readAtMs = -Infinity
   #renewAtMs = -Infinity
   #reading: Promise<S3Keys> | undefined
 
-  constructor(read: () => Promise<ReadKeys>, clock: Clock) {
+  constructor(read: () => Promise<ExpiringS3Keys>, clock: Clock) {
     this.#read = read
     this.#clock = clock
   }
@@ -71,12 +71,12 @@ export class RenewedKeys implements KeySource {
     this.#renewAtMs = this.#readAtMs + PAUSE_MS
     const read = await this.#read()
     this.#known = read
-    this.#renewAtMs = this.#readAtMs + this.#goodMs(read)
+    this.#renewAtMs = this.#readAtMs + this.#refreshDelayMs(read)
     return read.keys
   }
 
   /** Returns the time until the next refresh. Keys that expire soon are refreshed after half their remaining lifetime. */
-  #goodMs({ expiresMs }: ReadKeys): number {
+  #refreshDelayMs({ expiresMs }: ExpiringS3Keys): number {
     if (expiresMs === undefined) return REREAD_MS
     const leftMs = Math.max(0, expiresMs - this.#clock.nowMs())
     return Math.max(leftMs - AHEAD_MS, leftMs / 2)

@@ -82,7 +82,7 @@ export class S3Listing {
       const { endpoint } = this.#client.options
       throw new ObjectStoreError('refused', `list objects: ${endpoint} does not support ListObjectsV2`)
     }
-    const aheadMs = this.#client.aheadMs(answer)
+    const aheadMs = this.#client.clockSkewMsOf(answer)
     const objects = page.objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs }))
     return { ...page, objects }
   }

@@ -5,10 +5,10 @@ import type { ObjectBody } from './object-store.ts'
 import { checksumOf, chunksOf } from './s3-checksum.ts'
 import type { S3Client } from './s3-client.ts'
 import { headObject } from './s3-reading.ts'
-import { completionOf, elementOf, isDocument, type S3Part } from './s3-xml.ts'
+import { completeMultipartUploadXml, xmlElementText, isCompleteXmlDocument, type S3Part } from './s3-xml.ts'
 
 /** Base timeout for completing an upload. Some stores copy all parts before they respond. */
-const COMPLETION_PAUSE_MS = 60_000
+const COMPLETION_TIMEOUT_MS = 60_000
 const COPIED_BYTES_PER_MS_MIN = 5_000
 
 /** The object becomes visible only when the upload is completed. The caller confirms that it exists. */
@@ -66,8 +66,8 @@ async function complete(
     method: 'POST',
     name,
     query: { uploadId },
-    pauseMs: COMPLETION_PAUSE_MS + Math.floor(bytes / COPIED_BYTES_PER_MS_MIN),
-    body: completionOf(parts),
+    pauseMs: COMPLETION_TIMEOUT_MS + Math.floor(bytes / COPIED_BYTES_PER_MS_MIN),
+    body: completeMultipartUploadXml(parts),
     result: 'CompleteMultipartUploadResult',
   })
   if ('status' in outcome) return
@@ -80,5 +80,5 @@ function uploadIdOf({ body }: OutgoingAnswer): string {
   const xml = new TextDecoder().decode(body)
   // `rclone serve s3` uses the second name.
   const roots = ['InitiateMultipartUploadResult', 'InitiateMultipartUpload']
-  return roots.some((root) => isDocument(xml, root)) ? (elementOf(xml, 'UploadId') ?? '') : ''
+  return roots.some((root) => isCompleteXmlDocument(xml, root)) ? (xmlElementText(xml, 'UploadId') ?? '') : ''
 }

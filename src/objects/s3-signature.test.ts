@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { isoTimeOf, readTime } from './iso-time.ts'
+import { isoTimeOf, parseS3Time } from './iso-time.ts'
 import { encodedPath, encodedQuery, sha256, signedHeaders } from './s3-signature.ts'
 
 const signer = {
@@ -63,8 +63,8 @@ test('timestamps are formatted as Date formats them, and parse back', () => {
   for (let i = 0; i < 2_000; i++) times.push(i * 2_147_483_647 + i)
   for (const timeMs of times) {
     assert.equal(isoTimeOf(timeMs), new Date(timeMs).toISOString())
-    assert.equal(readTime(isoTimeOf(timeMs)), timeMs)
+    assert.equal(parseS3Time(isoTimeOf(timeMs)), timeMs)
   }
-  assert.equal(readTime('Tue, 27 Mar 2007 19:36:42 GMT'), Date.UTC(2007, 2, 27, 19, 36, 42))
-  assert.equal(readTime(undefined), undefined)
+  assert.equal(parseS3Time('Tue, 27 Mar 2007 19:36:42 GMT'), Date.UTC(2007, 2, 27, 19, 36, 42))
+  assert.equal(parseS3Time(undefined), undefined)
 })

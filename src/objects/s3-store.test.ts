@@ -13,16 +13,16 @@ import { testBytes } from '../env/testing/test-bytes.ts'
 import type { TlsIdentity } from '../env/tls.ts'
 import { CONTRACT_PAGE_OBJECTS, failsAs, objectStoreContract } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
-import { type ObjectStore, ObjectStoreError, PIECE_BYTES } from './object-store.ts'
+import { type ObjectStore, ObjectStoreError, BODY_READ_BYTES_MAX } from './object-store.ts'
 import { S3Client, type S3Env } from './s3-client.ts'
-import { fixedKeys } from './s3-keys.ts'
+import { staticKeySource } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
 import { S3Store } from './s3-store.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 import { TestS3 } from './testing/test-s3.ts'
 
 const KEYS = { accessKeyId: 'me', secretAccessKey: 'secret', sessionToken: 'to/ken' }
-const SMALL = { partBytes: PIECE_BYTES, pageObjects: CONTRACT_PAGE_OBJECTS }
+const SMALL = { partBytes: BODY_READ_BYTES_MAX, pageObjects: CONTRACT_PAGE_OBJECTS }
 
 for (const checksum of ['crc32c', 'md5'] as const) {
   objectStoreContract(`simulated S3, ${checksum}`, (body) => {
@@ -78,7 +78,7 @@ async function overHttp(
   const outgoingHttp = new NodeOutgoingHttp()
   const env = { clock, timers: new NodeTimers(), random: new NodeRandom(), outgoingHttp }
   try {
-    await body(new S3Store(new S3Client(options, fixedKeys(KEYS), env)), options, env)
+    await body(new S3Store(new S3Client(options, staticKeySource(KEYS), env)), options, env)
   } finally {
     server.closeAllConnections()
     server.close()
@@ -90,9 +90,9 @@ test('the TLS certificate of the store is verified against the configuration', a
   await overHttp(async (stranger, options, env) => {
     await assert.rejects(stranger.list(''), /is not trusted .* chronik\.s3\.truststore/)
     const known = { ...options, authorities: authority.certificate }
-    const store = new S3Store(new S3Client(known, fixedKeys(KEYS), env))
-    await store.put('a', objectBody(testBytes(3 * PIECE_BYTES)))
-    assert.equal((await store.get('a')).length, 3 * PIECE_BYTES)
+    const store = new S3Store(new S3Client(known, staticKeySource(KEYS), env))
+    await store.put('a', objectBody(testBytes(3 * BODY_READ_BYTES_MAX)))
+    assert.equal((await store.get('a')).length, 3 * BODY_READ_BYTES_MAX)
   }, authority.identity('server'))
 })
 
@@ -113,7 +113,7 @@ async function eachSeed(
 
 test('a large object takes few requests, and its body is read in order', () =>
   eachSeed(1, async ({ s3, store }) => {
-    const bytes = testBytes(4 * PIECE_BYTES)
+    const bytes = testBytes(4 * BODY_READ_BYTES_MAX)
     await store.put('a', objectBody(bytes))
     assert.deepEqual(s3.server.requests, [
       'POST a uploads',
@@ -158,7 +158,7 @@ test('writes to a store that fails often succeed, and the objects exist afterwar
 
 test('a store that is down, full or denies access is reported, and no upload parts remain', () =>
   eachSeed(3, async ({ s3, store, simulation }) => {
-    const large = objectBody(testBytes(3 * PIECE_BYTES))
+    const large = objectBody(testBytes(3 * BODY_READ_BYTES_MAX))
     s3.faults.isDown = true
     const beganMs = simulation.nowMs
     await failsAs('unavailable', store.put('a', large))

@@ -4,12 +4,12 @@
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
-import { readTime } from './iso-time.ts'
+import { parseS3Time } from './iso-time.ts'
 import { ObjectStoreError } from './object-store.ts'
-import { serverText } from './s3-errors.ts'
-import { settingFileText } from './s3-key-sources.ts'
-import type { ReadKeys } from './s3-keys.ts'
-import { elementOf, isDocument } from './s3-xml.ts'
+import { sanitizeServerText } from './s3-errors.ts'
+import { readConfiguredFile } from './s3-key-sources.ts'
+import type { ExpiringS3Keys } from './s3-keys.ts'
+import { xmlElementText, isCompleteXmlDocument } from './s3-xml.ts'
 
 export interface WebIdentity {
   readonly endpoint: string
@@ -26,14 +26,14 @@ const RESPONSE_BYTES_MAX = 64 * 1024
 const TRANSIENT: ReadonlySet<string> = new Set(['IDPCommunicationError', 'Throttling', 'ThrottlingException'])
 
 /** Fails with ObjectStoreError. */
-export async function keysOfWebIdentity(
+export async function assumeRoleWithWebIdentity(
   { endpoint, roleArn, tokenFile, authorities, usesProxy }: WebIdentity,
   env: Pick<Env, 'disk' | 'outgoingHttp'>,
-): Promise<ReadKeys> {
+): Promise<ExpiringS3Keys> {
   const doing = `assume role ${roleArn} at ${endpoint}`
   // The file is read for every request, since Kubernetes rotates the token.
   const setting = 'chronik.s3.web.identity.token.file'
-  const token = (await settingFileText(tokenFile, setting, env)).trim()
+  const token = (await readConfiguredFile(tokenFile, setting, env)).trim()
   if (token === '') throw new ObjectStoreError('refused', `${setting}: ${tokenFile} is empty`)
   const form = new URLSearchParams({
     Action: 'AssumeRoleWithWebIdentity',
@@ -62,16 +62,16 @@ export async function keysOfWebIdentity(
   }
 }
 
-function credentialsOf({ status, body }: OutgoingAnswer): ReadKeys | undefined {
+function credentialsOf({ status, body }: OutgoingAnswer): ExpiringS3Keys | undefined {
   const xml = new TextDecoder().decode(body)
-  if (status !== 200 || !isDocument(xml, 'AssumeRoleWithWebIdentityResponse')) return undefined
-  const value = (name: string): string => elementOf(xml, name)?.trim() ?? ''
+  if (status !== 200 || !isCompleteXmlDocument(xml, 'AssumeRoleWithWebIdentityResponse')) return undefined
+  const value = (name: string): string => xmlElementText(xml, name)?.trim() ?? ''
   const keys = {
     accessKeyId: value('AccessKeyId'),
     secretAccessKey: value('SecretAccessKey'),
     sessionToken: value('SessionToken'),
   }
-  const expiresMs = readTime(value('Expiration'))
+  const expiresMs = parseS3Time(value('Expiration'))
   return Object.values(keys).includes('') || expiresMs === undefined ? undefined : { keys, expiresMs }
 }
 
@@ -80,15 +80,15 @@ function errorOf(
   { doing, token }: { readonly doing: string; readonly token: string },
 ): ObjectStoreError {
   const xml = new TextDecoder().decode(body)
-  const code = elementOf(xml, 'Code')
+  const code = xmlElementText(xml, 'Code')
   const said =
     code === undefined
       ? 'the response contains no complete credentials'
-      : `${code}, ${elementOf(xml, 'Message') ?? 'no message'}`.replaceAll(token, '[token]')
+      : `${code}, ${xmlElementText(xml, 'Message') ?? 'no message'}`.replaceAll(token, '[token]')
   const isRefused = status >= 300 && status < 500 && status !== 429 && !TRANSIENT.has(code ?? '')
   const advice = isRefused ? "; check chronik.s3.role.arn and the role's trust policy" : ''
   return new ObjectStoreError(
     isRefused ? 'refused' : 'unavailable',
-    `${doing}: ${serverText(said)} (status ${status})${advice}`,
+    `${doing}: ${sanitizeServerText(said)} (status ${status})${advice}`,
   )
 }

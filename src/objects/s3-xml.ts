@@ -1,7 +1,7 @@
 // Builds and parses the few S3 XML documents that the object store needs. Object names contain no special characters
 // (base/object-name.ts), so only the quotes around an ETag need escaping.
 
-import { readTime } from './iso-time.ts'
+import { parseS3Time } from './iso-time.ts'
 import type { ListedObject } from './object-store.ts'
 
 export interface S3ListPage {
@@ -17,13 +17,13 @@ export interface S3Part {
 }
 
 /** Returns the text of the first element with this name, at any depth. */
-export function elementOf(xml: string, name: string): string | undefined {
+export function xmlElementText(xml: string, name: string): string | undefined {
   const found = new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]
   return found === undefined ? undefined : unescaped(found)
 }
 
 /** Returns the content of every element with this name; they must not be nested. Runs in linear time even with unclosed tags. */
-export function elementsOf(xml: string, name: string): readonly string[] {
+export function xmlElements(xml: string, name: string): readonly string[] {
   const [begin, end] = [`<${name}>`, `</${name}>`]
   const found: string[] = []
   for (let at = 0; ;) {
@@ -36,44 +36,44 @@ export function elementsOf(xml: string, name: string): readonly string[] {
 }
 
 /** The name of the root element; undefined if the text does not begin as XML does. */
-export function rootOf(xml: string): string | undefined {
+export function xmlRootName(xml: string): string | undefined {
   return /^\s*(?:<\?xml[^>]*>\s*)?<(\w+)[\s/>]/.exec(xml)?.[1]
 }
 
 /** Whether the text is a document with this root element, and is not cut off. */
-export function isDocument(xml: string, root: string): boolean {
-  if (rootOf(xml) !== root) return false
+export function isCompleteXmlDocument(xml: string, root: string): boolean {
+  if (xmlRootName(xml) !== root) return false
   const lastTag = xml.slice(xml.lastIndexOf('<')).trimEnd()
-  return lastTag === `</${root}>` || (rootOf(lastTag) === root && lastTag.endsWith('/>'))
+  return lastTag === `</${root}>` || (xmlRootName(lastTag) === root && lastTag.endsWith('/>'))
 }
 
 /** Reads a complete ListBucketResult, or says what is wrong with it. Nothing is guessed: callers delete objects by their age. */
 export function readListPage(xml: string, prefix: string): S3ListPage | { readonly defect: string } {
   const objects: ListedObject[] = []
-  for (const content of elementsOf(xml, 'Contents')) {
-    const [name, size] = [elementOf(content, 'Key'), elementOf(content, 'Size') ?? '']
-    const modifiedMs = readTime(elementOf(content, 'LastModified'))
+  for (const content of xmlElements(xml, 'Contents')) {
+    const [name, size] = [xmlElementText(content, 'Key'), xmlElementText(content, 'Size') ?? '']
+    const modifiedMs = parseS3Time(xmlElementText(content, 'LastModified'))
     if (name === undefined || !/^\d+$/.test(size) || modifiedMs === undefined) {
       return { defect: 'an entry has no valid Key, Size or LastModified' }
     }
     if (!name.startsWith(prefix)) return { defect: `it lists ${name}, which is outside ${prefix}` }
     objects.push({ name, bytes: Number(size), modifiedMs })
   }
-  if (objects.length === 0 && Number(elementOf(xml, 'KeyCount')) > 0) {
+  if (objects.length === 0 && Number(xmlElementText(xml, 'KeyCount')) > 0) {
     return { defect: 'it has none of the entries that its KeyCount announces' }
   }
-  const token = elementOf(xml, 'NextContinuationToken') ?? ''
+  const token = xmlElementText(xml, 'NextContinuationToken') ?? ''
   // Some stores leave IsTruncated out when it is false.
-  const isTruncated = elementOf(xml, 'IsTruncated') ?? String(token !== '')
+  const isTruncated = xmlElementText(xml, 'IsTruncated') ?? String(token !== '')
   return { objects, next: isTruncated === 'false' ? undefined : token }
 }
 
-export function deletionOf(names: readonly string[]): string {
+export function deleteObjectsXml(names: readonly string[]): string {
   const objects = names.map((name) => `<Object><Key>${name}</Key></Object>`)
   return `<Delete xmlns="${NAMESPACE}"><Quiet>true</Quiet>${objects.join('')}</Delete>`
 }
 
-export function completionOf(parts: readonly S3Part[]): string {
+export function completeMultipartUploadXml(parts: readonly S3Part[]): string {
   const listed = parts.map(
     ({ number, etag, crc32c }) =>
       `<Part><PartNumber>${number}</PartNumber><ETag>${etag.replaceAll('"', '&quot;')}</ETag>` +

@@ -8,10 +8,10 @@ import * as header from '../records/batch-header.ts'
 import { copiedBatchesProblem, hasWideTimestamps, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { retireProducerIds } from '../records/retired-producer-ids.ts'
-import { WIDE_REFUSED } from '../records/validate.ts'
+import { WIDE_TIMESTAMP_MESSAGE } from '../records/validate.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'
-import { LEVEL_REQUIRED } from './transactions/participant.ts'
+import { TRANSACTIONS_LEVEL_MESSAGE } from './transactions/participant.ts'
 
 export interface CopyTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
   /** The feature level whose formats may be written. */
@@ -46,10 +46,10 @@ export function appendRestored(target: ProduceTarget & CopyTarget, { records, at
   if (problem !== undefined) return refused(ErrorCode.CORRUPT_MESSAGE, problem)
   const batches = records!
   if (!transactions.isEnabled && hasTransactionalBatch(batches)) {
-    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, LEVEL_REQUIRED)
+    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, TRANSACTIONS_LEVEL_MESSAGE)
   }
   if (target.formatLevel() < Level.WIDE_TIMESTAMPS && hasWideTimestamps(batches)) {
-    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_REFUSED)
+    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_TIMESTAMP_MESSAGE)
   }
   // `chronik restore` also does this, for nodes of version 0.2.0, but the 0.2.0 command itself does not.
   retireProducerIds(batches)
@@ -63,7 +63,7 @@ export function appendCopied(target: CopyTarget, copied: Uint8Array): ProduceRes
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += batches.length
-  for (const start of header.batchesIn(batches)) {
+  for (const start of header.batchPositionsIn(batches)) {
     target.traffic.producedRecords += header.recordCountAt(batches, start)
   }
   return { ...ACCEPTED, baseOffset: result.baseOffset, end: result.end }

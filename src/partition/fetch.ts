@@ -10,8 +10,8 @@ import type { ReadRequest, StoredBytes } from '../storage/store.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
 import { findRecordAhead, fromFirstRecord } from './records-ahead.ts'
-import type { StableRecords } from './transactions/stable-records.ts'
-import { isElsewhere, readOlder, readAnywhere } from './whole-log.ts'
+import type { ReadCommittedView } from './transactions/stable-records.ts'
+import { isNotLocalError, readFromRemoteLog, readLocalOrRemote } from './whole-log.ts'
 
 export interface FetchBounds {
   readonly maxBytes: number
@@ -36,7 +36,7 @@ interface BoundedRequest extends FetchRequest {
   readonly stableEnd?: Offset
 }
 
-export interface FetchAnswer {
+export interface PartitionFetchResult {
   readonly error: ErrorCode
   /** -1 with an error. */
   readonly highWatermark: Offset
@@ -51,7 +51,7 @@ export interface FetchAnswer {
    * Set instead of `records` if the data is only in tiered storage. The read may be slow, and never rejects. A client that gets the
    * result without records fetches the same offset again.
    */
-  readonly readRemote?: (bounds: FetchBounds) => Promise<FetchAnswer>
+  readonly readRemote?: (bounds: FetchBounds) => Promise<PartitionFetchResult>
   /** Set if the client's log has diverged: the last epoch that both may share, and its end offset here (KIP-595, Fetch v12). */
   readonly diverging: { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined
   /** The follower that the client should fetch from instead (KIP-392). The result then has no records. */
@@ -67,14 +67,17 @@ export type ReadableLog = Pick<
 const NONE_OFFSET = asOffset(-1)
 
 /** The data sources of a fetch. */
-export interface ReadableRecords {
+export interface FetchableRecords {
   readonly log: ReadableLog
   readonly older: RemoteLog | undefined
-  readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load' | 'abortedOf'>
+  readonly stable: Pick<ReadCommittedView, 'readableEnd' | 'hasFailed' | 'load' | 'abortedOf'>
 }
 
 /** Returns synchronously if the bytes are in memory, if there are none, and for most errors. */
-export function readForFetch(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
+export function readForFetch(
+  records: FetchableRecords,
+  request: FetchRequest,
+): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) {
@@ -82,7 +85,7 @@ export function readForFetch(records: ReadableRecords, request: FetchRequest): F
     return mayServe ? readAsFollower(records, request) : failedFetch(refused)
   }
   if (request.fetchOffset < log.logStart) return failedFetch(outOfRange(log))
-  return isBeyond(log, request) ? beyond(records, request) : readWithin(records, request)
+  return isBeyond(log, request) ? fetchBeyondLogEnd(records, request) : readWithin(records, request)
 }
 
 /** A follower without a leader would never get new records, and only a leader may declare an offset out of range (law R9). */
@@ -93,14 +96,20 @@ function followerServes(log: ReadableLog, request: FetchRequest): boolean {
 }
 
 /** A follower's log may differ from the leader's above the high watermark, so only the leader reports a divergence. */
-function readAsFollower(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
+function readAsFollower(
+  records: FetchableRecords,
+  request: FetchRequest,
+): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { fetchOffset, lastFetchedEpoch } = request
   const isDiverging =
     lastFetchedEpoch >= 0 && divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset) !== undefined
   return isDiverging ? failedFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER) : readWithin(records, request)
 }
 
-function readWithin(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
+function readWithin(
+  records: FetchableRecords,
+  request: FetchRequest,
+): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { log } = records
   const { fetchOffset, lastFetchedEpoch } = request
   if (lastFetchedEpoch >= 0) {
@@ -123,7 +132,7 @@ function readWithin(records: ReadableRecords, request: FetchRequest): FetchAnswe
 }
 
 /** While transaction state loads, the client waits as if at the log end. The partition's listeners are woken once it has loaded. */
-function whileLoading(records: ReadableRecords): FetchAnswer {
+function whileLoading(records: FetchableRecords): PartitionFetchResult {
   const { hasFailed } = records.stable
   void records.stable.load()
   return hasFailed ? failedFetch(ErrorCode.KAFKA_STORAGE_ERROR) : answer(records, undefined)
@@ -138,7 +147,7 @@ function isBeyond(log: ReadableLog, { fetchOffset, lastFetchedEpoch }: FetchRequ
  * Handles a client that is ahead of this log, perhaps because a newer leader exists that this node has not heard of. Leadership is
  * confirmed before returning OFFSET_OUT_OF_RANGE, on which clients reset their position and could skip records (law R9).
  */
-async function beyond(records: ReadableRecords, request: FetchRequest): Promise<FetchAnswer> {
+async function fetchBeyondLogEnd(records: FetchableRecords, request: FetchRequest): Promise<PartitionFetchResult> {
   const { log } = records
   const unavailable = outOfRange(log)
   if (unavailable !== ErrorCode.OFFSET_OUT_OF_RANGE) return failedFetch(unavailable)
@@ -147,25 +156,28 @@ async function beyond(records: ReadableRecords, request: FetchRequest): Promise<
   return isBeyond(log, request) ? failedFetch(outOfRange(log)) : readForFetch(records, request)
 }
 
-function readBatches(records: ReadableRecords, request: BoundedRequest): FetchAnswer | Promise<FetchAnswer> {
+function readBatches(
+  records: FetchableRecords,
+  request: BoundedRequest,
+): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { log } = records
   try {
     const stored = log.read(readOf(log, request))
     if (!(stored instanceof Promise)) return answerWith(records, request, stored)
     return answerAfter(records, request, stored)
   } catch (error) {
-    return unreadable(records, request, error)
+    return onLocalReadFailed(records, request, error)
   }
 }
 
 function answerAfter(
-  records: ReadableRecords,
+  records: FetchableRecords,
   request: BoundedRequest,
   reading: Promise<StoredBytes>,
-): Promise<FetchAnswer> {
+): Promise<PartitionFetchResult> {
   return reading
     .then((stored) => answerWith(records, request, stored))
-    .catch((error: unknown) => unreadable(records, request, error))
+    .catch((error: unknown) => onLocalReadFailed(records, request, error))
 }
 
 const endOf = ({ highWatermark }: ReadableLog, { stableEnd }: BoundedRequest): Offset =>
@@ -178,13 +190,13 @@ const readOf = (log: ReadableLog, request: BoundedRequest): ReadRequest => ({
 })
 
 /** Handles a failed local read. Falls back to tiered storage if the data is there, otherwise returns the error. */
-function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unknown): FetchAnswer {
+function onLocalReadFailed(records: FetchableRecords, asked: BoundedRequest, error: unknown): PartitionFetchResult {
   const { log, older } = records
-  if (!isElsewhere(error) || older === undefined) return failedFetch(readError(log, asked, error))
-  const readRemote = async (bounds: FetchBounds): Promise<FetchAnswer> => {
+  if (!isNotLocalError(error) || older === undefined) return failedFetch(readError(log, asked, error))
+  const readRemote = async (bounds: FetchBounds): Promise<PartitionFetchResult> => {
     const request = { ...asked, ...bounds }
     try {
-      const stored = await readOlder({ log, older }, readOf(log, request))
+      const stored = await readFromRemoteLog({ log, older }, readOf(log, request))
       return await answerWith(records, request, stored)
     } catch (failure) {
       return failedFetch(readError(log, request, failure))
@@ -194,10 +206,10 @@ function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unkn
 }
 
 function answerWith(
-  records: ReadableRecords,
+  records: FetchableRecords,
   request: BoundedRequest,
   stored: StoredBytes,
-): FetchAnswer | Promise<FetchAnswer> {
+): PartitionFetchResult | Promise<PartitionFetchResult> {
   const wanted = fromFirstRecord(stored, request.fetchOffset)
   if (wanted !== undefined) return deliver(records, request, wanted)
   const { next } = stored
@@ -206,7 +218,11 @@ function answerWith(
 }
 
 /** No record is left at the requested offset, so return the next records that exist. */
-async function readAhead(records: ReadableRecords, request: BoundedRequest, from: Offset): Promise<FetchAnswer> {
+async function readAhead(
+  records: FetchableRecords,
+  request: BoundedRequest,
+  from: Offset,
+): Promise<PartitionFetchResult> {
   const { log } = records
   try {
     const next = await findRecordAhead(records, from, () => endOf(log, request))
@@ -215,7 +231,7 @@ async function readAhead(records: ReadableRecords, request: BoundedRequest, from
       return answer(records, { chunks: [], bytes: 0, next }, request.stableEnd)
     }
     const ahead = { ...request, fetchOffset: next }
-    return await deliver(records, ahead, await readAnywhere(records, readOf(log, ahead)))
+    return await deliver(records, ahead, await readLocalOrRemote(records, readOf(log, ahead)))
   } catch (error) {
     return failedFetch(readError(log, request, error))
   }
@@ -223,10 +239,10 @@ async function readAhead(records: ReadableRecords, request: BoundedRequest, from
 
 /** Records go to a `read_committed` consumer only together with their aborted transactions. */
 function deliver(
-  records: ReadableRecords,
+  records: FetchableRecords,
   request: BoundedRequest,
   read: StoredBytes,
-): FetchAnswer | Promise<FetchAnswer> {
+): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { stableEnd } = request
   const stored = withinBounds(read, request)
   if (stored === undefined || stableEnd === undefined) return answer(records, stored, stableEnd)
@@ -243,11 +259,11 @@ function deliver(
 }
 
 function undeliverable(
-  { log }: ReadableRecords,
+  { log }: FetchableRecords,
   request: FetchRequest,
   stored: StoredBytes,
   error: unknown,
-): FetchAnswer {
+): PartitionFetchResult {
   stored.release?.()
   return failedFetch(readError(log, request, error))
 }
@@ -277,10 +293,10 @@ function outOfRange(log: ReadableLog): ErrorCode {
 }
 
 function divergence(
-  records: ReadableRecords,
+  records: FetchableRecords,
   lastFetchedEpoch: LeaderEpoch,
   fetchOffset: Offset,
-): FetchAnswer | undefined {
+): PartitionFetchResult | undefined {
   const { log } = records
   const end = log.epochs.endOf(lastFetchedEpoch, log.logEnd.offset)
   if (end === undefined) return failedFetch(outOfRange(log))
@@ -289,11 +305,11 @@ function divergence(
 }
 
 function answer(
-  { log, stable }: ReadableRecords,
+  { log, stable }: FetchableRecords,
   records: StoredBytes | undefined,
   stableEnd = stable.readableEnd,
   aborted?: readonly AbortedRange[],
-): FetchAnswer {
+): PartitionFetchResult {
   return {
     error: ErrorCode.NONE,
     highWatermark: log.highWatermark,
@@ -305,7 +321,7 @@ function answer(
   }
 }
 
-export function failedFetch(error: ErrorCode): FetchAnswer {
+export function failedFetch(error: ErrorCode): PartitionFetchResult {
   return {
     error,
     highWatermark: NONE_OFFSET,

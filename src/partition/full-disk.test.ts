@@ -8,11 +8,11 @@ import type { TierState } from '../base/tier-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
-import { aloneIn } from '../replicated-log/testing/alone.ts'
+import { soleVoterOf } from '../replicated-log/testing/alone.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
 import { SMALL_LOG } from '../storage/testing/batches.ts'
-import { World } from '../storage/testing/world.ts'
+import { StoreTestMachine } from '../storage/testing/world.ts'
 import { completed, producer } from './testing/asking.ts'
 import { batchOf, fixture, request } from './testing/fixture.ts'
 
@@ -35,13 +35,13 @@ test('a full disk accepts records again once local copies of tiered segments are
 })
 
 async function fillAndMakeRoom(freeBytes: number): Promise<void> {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1, freeBytesMin: 20_000 })
-  const node = MultiRaft.alone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
+  const node = MultiRaft.standalone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: world.env.host })
   const config = { ...SMALL_LOG, segmentBytes: BATCH_BYTES }
   const id = asLogId('t-0')
-  const log = await world.do(host.open({ id, directory: 't-0', config, voters: aloneIn(store) }))
+  const log = await world.do(host.open({ id, directory: 't-0', config, voters: soleVoterOf(store) }))
   const older = new Bucket()
   const { partition } = fixture({ log, older })
   await world.do(partition.producers.settled())
@@ -61,17 +61,17 @@ async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   while (await write()) assert.ok(commits.length < 1000)
   await world.pass(5000)
   assert.ok(host.storageFull)
-  await world.do(partition.makeRoom())
+  await world.do(partition.freeDiskSpace())
   assert.equal(log.localStart, 0, 'nothing is in the bucket')
 
   const copied = log.segments().length - 1
   const end = { epoch: log.logEnd.epoch, offset: asOffset(copied) }
   const tier = { epoch: asLeaderEpoch(1), manifest: 'm', start: asOffset(0), end }
   older.state = { ...tier, segments: copied, bytes: copied * BATCH_BYTES }
-  await world.do(partition.makeRoom())
+  await world.do(partition.freeDiskSpace())
   assert.equal(log.localStart, 0, 'what the bucket has of a topic that is tiered no longer goes')
   partition.config = { ...partition.config, 'remote.storage.enable': true }
-  await world.do(partition.makeRoom())
+  await world.do(partition.freeDiskSpace())
   assert.deepEqual([log.logStart, log.localStart], [0, Math.ceil(copied / 2)])
   await world.pass(5000)
   assert.equal(host.storageFull, false)

@@ -2,7 +2,7 @@
 // and fences earlier generations. At promotion it aborts the open transactions of the source's producers and drops their state.
 
 import { asOffset, type LeaderEpoch } from '../base/brand.ts'
-import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink, WITHOUT_SEALING } from '../base/topic-link.ts'
+import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink, QUERY_LOG_END_OFFSET } from '../base/topic-link.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
@@ -15,7 +15,7 @@ import type { ProduceRefused, ProduceTarget } from './produce.ts'
 
 export interface LinkedWrite {
   readonly generation: number
-  /** The base offset of `records`. They are skipped if the log already extends past it. See also `WITHOUT_SEALING`. */
+  /** The base offset of `records`. They are skipped if the log already extends past it. See also `QUERY_LOG_END_OFFSET`. */
   readonly at: number
   /** The source's log start offset. This log adopts it, up to its own end offset. */
   readonly logStart: number
@@ -63,7 +63,7 @@ export class LinkedLog {
     }
     // Retriable, because the promotion may have finished without this node knowing yet.
     const error = ErrorCode.NOT_ENOUGH_REPLICAS
-    if (records !== null && records.length >= BATCH_HEADER_BYTES) producers.judge.refused(records, error)
+    if (records !== null && records.length >= BATCH_HEADER_BYTES) producers.judge.onRejected(records, error)
     const message = `topic ${topic} is being promoted; if "chronik link promote" or "chronik link failover" was interrupted, run it again`
     return { ...refused, error, message }
   }
@@ -91,7 +91,7 @@ export class LinkedLog {
       return linkedFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
     if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
-    const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== WITHOUT_SEALING
+    const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== QUERY_LOG_END_OFFSET
     const failure = isSealing ? this.seal() : this.#append(write)
     if (failure !== undefined) return failure
     const end = log.logEnd

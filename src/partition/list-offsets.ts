@@ -10,8 +10,8 @@ import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
-import type { StableRecords } from './transactions/stable-records.ts'
-import { readAnywhere, seekAnywhere } from './whole-log.ts'
+import type { ReadCommittedView } from './transactions/stable-records.ts'
+import { readLocalOrRemote, seekTimestampLocalOrRemote } from './whole-log.ts'
 
 export const LATEST_TIMESTAMP = -1
 const EARLIEST_TIMESTAMP = -2
@@ -33,7 +33,7 @@ export interface ListOffsetRequest {
   readonly readCommitted?: boolean
 }
 
-export interface ListOffsetAnswer {
+export interface ListOffsetResult {
   readonly error: ErrorCode
   /** -1 if no offset matches. */
   readonly offset: Offset
@@ -52,10 +52,10 @@ export interface SearchableRecords {
   readonly older: RemoteLog | undefined
   /** `remote.storage.enable` */
   readonly isTiered: boolean
-  readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load'>
+  readonly stable: Pick<ReadCommittedView, 'readableEnd' | 'hasFailed' | 'load'>
 }
 
-export async function listOffset(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
+export async function listOffset(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) return failed(refused)
@@ -78,12 +78,12 @@ export async function listOffset(records: SearchableRecords, request: ListOffset
   }
 }
 
-function latestTiered({ log, older, isTiered }: SearchableRecords): ListOffsetAnswer {
+function latestTiered({ log, older, isTiered }: SearchableRecords): ListOffsetResult {
   const end = isTiered ? older?.state?.end.offset : undefined
   return end === undefined ? NO_SUCH_OFFSET : found(log, asOffset(end - 1), -1)
 }
 
-function earliestPending({ log, older, isTiered }: SearchableRecords): ListOffsetAnswer {
+function earliestPending({ log, older, isTiered }: SearchableRecords): ListOffsetResult {
   if (!isTiered || older === undefined) return NO_SUCH_OFFSET
   const end = older.state?.end.offset
   // This node does not know yet what tiered storage holds.
@@ -107,8 +107,8 @@ async function confirm(log: ReplicatedLog, request: ListOffsetRequest): Promise<
 async function belowEnd(
   { log, stable }: SearchableRecords,
   request: ListOffsetRequest,
-  answer: (end: Offset) => ListOffsetAnswer | Promise<ListOffsetAnswer>,
-): Promise<ListOffsetAnswer> {
+  answer: (end: Offset) => ListOffsetResult | Promise<ListOffsetResult>,
+): Promise<ListOffsetResult> {
   if (request.readCommitted !== true) return answer(log.highWatermark)
   if (stable.readableEnd === undefined) await stable.load()
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
@@ -118,7 +118,7 @@ async function belowEnd(
   return failed(stable.hasFailed ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
-async function latest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
+async function latest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
@@ -126,17 +126,19 @@ async function latest(records: SearchableRecords, request: ListOffsetRequest): P
   return belowEnd(records, request, (offset) => ({ error, offset, timestampMs: -1, leaderEpoch }))
 }
 
-async function largest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
+async function largest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
-  return orStoreError(() => belowEnd(records, request, async (end) => answerOf(log, await newestByTime(records, end))))
+  return orStoreError(() =>
+    belowEnd(records, request, async (end) => answerOf(log, await findMaxTimestamp(records, end))),
+  )
 }
 
 /** A match is valid whoever leads. A miss needs confirmed leadership, because a newer leader may have matching records. */
-async function byTimestamp(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
+async function byTimestamp(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
-  const search = async (end: Offset): Promise<ListOffsetAnswer> =>
+  const search = async (end: Offset): Promise<ListOffsetResult> =>
     answerOf(log, await firstAtOrAfter(records, request.timestampMs, end))
   return orStoreError(async () => {
     const known = await belowEnd(records, request, search)
@@ -146,11 +148,11 @@ async function byTimestamp(records: SearchableRecords, request: ListOffsetReques
   })
 }
 
-function answerOf(log: ReplicatedLog, hit: Hit | undefined): ListOffsetAnswer {
+function answerOf(log: ReplicatedLog, hit: Hit | undefined): ListOffsetResult {
   return hit === undefined ? NO_SUCH_OFFSET : found(log, hit.offset, hit.timestampMs)
 }
 
-async function orStoreError(answer: () => Promise<ListOffsetAnswer>): Promise<ListOffsetAnswer> {
+async function orStoreError(answer: () => Promise<ListOffsetResult>): Promise<ListOffsetResult> {
   try {
     return await answer()
   } catch (error) {
@@ -169,10 +171,10 @@ async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, e
   // The log may have been replaced by a snapshot during a search.
   const below = asOffset(Math.min(end, log.highWatermark))
   if (below <= log.logStart) return undefined
-  let from = await seekAnywhere(records, timestampMs, below)
+  let from = await seekTimestampLocalOrRemote(records, timestampMs, below)
   // Usually the first batch has the match, unless the log start lies inside that batch, after the matching record.
   while (from !== undefined && from < below) {
-    const { chunks, next } = await readAnywhere(records, {
+    const { chunks, next } = await readLocalOrRemote(records, {
       from: asOffset(Math.max(from, log.logStart)),
       below,
       maxBytes: SCAN_BYTES,
@@ -188,7 +190,7 @@ async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, e
 
 /** Transaction markers count, as in Kafka. Among records with old timestamps, skipping them could mean scanning the whole log. */
 function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit | undefined {
-  for (const at of header.batchesIn(bytes)) {
+  for (const at of header.batchPositionsIn(bytes)) {
     if (header.maxTimestampAt(bytes, at) < timestampMs) continue
     for (const record of recordsWithoutHeaders(bytes, at)) {
       if (record.timestampMs >= timestampMs && record.offset >= logStart) return record
@@ -202,7 +204,7 @@ function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit 
  * watermark, truncated, or below the log start (Kafka would return that unreadable record). So this searches down from the bound in
  * doubling steps and then bisects, which takes a few lookups however large the log is.
  */
-async function newestByTime(records: SearchableRecords, end: Offset): Promise<Hit | undefined> {
+async function findMaxTimestamp(records: SearchableRecords, end: Offset): Promise<Hit | undefined> {
   const { log, older } = records
   const olderMs = log.localStart > log.logStart ? ((await older?.maxTimestampMs()) ?? -1) : -1
   // No record has this timestamp or a later one.
@@ -224,13 +226,13 @@ async function newestByTime(records: SearchableRecords, end: Offset): Promise<Hi
   return best
 }
 
-function found(log: ReplicatedLog, offset: Offset, timestampMs: number): ListOffsetAnswer {
+function found(log: ReplicatedLog, offset: Offset, timestampMs: number): ListOffsetResult {
   const leaderEpoch = log.epochs.epochAt(offset)
   return { error: ErrorCode.NONE, offset, timestampMs, leaderEpoch }
 }
 
-const NO_SUCH_OFFSET: ListOffsetAnswer = { error: ErrorCode.NONE, offset: NO_OFFSET, timestampMs: -1, leaderEpoch: -1 }
+const NO_SUCH_OFFSET: ListOffsetResult = { error: ErrorCode.NONE, offset: NO_OFFSET, timestampMs: -1, leaderEpoch: -1 }
 
-function failed(error: ErrorCode): ListOffsetAnswer {
+function failed(error: ErrorCode): ListOffsetResult {
   return { error, offset: NO_OFFSET, timestampMs: -1, leaderEpoch: -1 }
 }

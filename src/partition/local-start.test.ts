@@ -13,7 +13,7 @@ import { batchOf, fixture } from './testing/fixture.ts'
 async function begunLater(): Promise<{ log: ReplicatedLogDouble; partition: Partition }> {
   const { log, partition } = fixture()
   for (let i = 0; i < 4; i++) await produced(partition, batchOf([`${i}`], producer(i))).completed
-  assert.ok(await partition.producers.keepPast(asOffset(2)))
+  assert.ok(await partition.producers.ensureSnapshotCovers(asOffset(2)))
   assert.ok(await log.release(asOffset(2)))
   return { log, partition }
 }

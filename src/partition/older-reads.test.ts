@@ -7,7 +7,7 @@ import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { type StoredBytes, StoreError } from '../storage/store.ts'
-import type { FetchAnswer } from './fetch.ts'
+import type { PartitionFetchResult } from './fetch.ts'
 import { at, errorOf, produced, values } from './testing/asking.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
 import { FakeRemoteLog } from './testing/fake-remote-log.ts'
@@ -28,9 +28,9 @@ async function tiered() {
 }
 
 async function elsewhere(
-  answer: FetchAnswer | Promise<FetchAnswer>,
+  answer: PartitionFetchResult | Promise<PartitionFetchResult>,
   bounds = { maxBytes: 1 << 20, minOneBatch: true },
-): Promise<FetchAnswer> {
+): Promise<PartitionFetchResult> {
   const { error, records, highWatermark, readRemote } = await answer
   assert.deepEqual([error, records, highWatermark], [ErrorCode.NONE, undefined, 10])
   assert.ok(readRemote !== undefined, 'it is said to be here')

@@ -124,7 +124,7 @@ test('a batch is stored bit for bit, except for its base offset and leader epoch
     const { records } = await partition.fetch(at(baseOffset))
     const stored = records?.chunks[0]
     assert.ok(stored !== undefined)
-    const unstamped = [...header.batchesIn(copy)].length === 1 ? copy : assert.fail()
+    const unstamped = [...header.batchPositionsIn(copy)].length === 1 ? copy : assert.fail()
     assert.deepEqual(Buffer.from(stored.subarray(header.MAGIC_AT)), Buffer.from(unstamped.subarray(header.MAGIC_AT)))
   }
 })
@@ -345,7 +345,7 @@ test('retention that is raised while a check runs keeps the records', async () =
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
   await produced(partition, batchOf(['a'])).completed
   clock.stall(1001)
-  partition.producers.keepPast = () => {
+  partition.producers.ensureSnapshotCovers = () => {
     partition.config = { ...partition.config, 'retention.ms': -1 }
     return Promise.resolve(true)
   }

@@ -2,7 +2,7 @@
 // watermark, waiting readers and deletion. The log owns the data and the leadership. Every result that depends on leadership uses the
 // log's role at the time of the result.
 
-import { Bag, type Placed } from '../base/bag.ts'
+import { Bag, type BagHandle } from '../base/bag.ts'
 import { isRestoring, type TopicConfigs } from '../base/config/topic-configs.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
 import type { TopicLink } from '../base/topic-link.ts'
@@ -14,19 +14,19 @@ import type { AbortedRange, RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog, Role } from '../replicated-log/replicated-log.ts'
 import { appendRestored, type RestoredRecords } from './append-restored.ts'
 import { barrierErrorCode, commitErrorCode } from './errors.ts'
-import { readForFetch, type FetchAnswer, type FetchRequest } from './fetch.ts'
+import { readForFetch, type PartitionFetchResult, type FetchRequest } from './fetch.ts'
 import type { CompactionResult } from './compaction/compaction.ts'
 import { Compactor } from './compaction/compactor.ts'
 import { checkLeader } from './leader-check.ts'
 import { LinkedLog } from './linked-log.ts'
-import { listOffset, type ListOffsetAnswer, type ListOffsetRequest } from './list-offsets.ts'
-import { OldSegments } from './retention/old-segments.ts'
+import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
+import { SegmentRetention } from './retention/old-segments.ts'
 import { appendProduced, type ProduceRequest, type ProduceResult } from './produce.ts'
 import { ProducerTracker } from './producers/producer-tracker.ts'
 import { isSameRetention } from './retention/retention.ts'
 import { AbortedIndex } from './transactions/aborted-index.ts'
 import { PartitionTransactions } from './transactions/participant.ts'
-import { StableRecords } from './transactions/stable-records.ts'
+import { ReadCommittedView } from './transactions/stable-records.ts'
 import { countUndelivered } from './transactions/undelivered.ts'
 
 /** A reader that waits for new data in a partition. */
@@ -36,7 +36,7 @@ export interface ProgressListener {
 }
 
 /** The partition's traffic through this node. */
-export interface Traffic {
+export interface PartitionTraffic {
   producedBytes: number
   producedRecords: number
   fetchedBytes: number
@@ -69,14 +69,14 @@ export class Partition {
   config: TopicConfigs
   readonly producers: ProducerTracker
   readonly transactions: PartitionTransactions
-  readonly stable: StableRecords
+  readonly stable: ReadCommittedView
   readonly linked: LinkedLog
   readonly formatLevel: () => number
-  readonly traffic: Traffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
+  readonly traffic: PartitionTraffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
   readonly #clock: Env['clock']
   readonly #abortedIndex: AbortedIndex
   readonly #compactor: Compactor
-  readonly #oldSegments: OldSegments
+  readonly #retention: SegmentRetention
   readonly #listeners = new Bag<ProgressListener>()
   readonly #stopObserving: () => void
   #closed = false
@@ -90,7 +90,7 @@ export class Partition {
     this.config = options.config
     this.formatLevel = options.formatLevel
     this.#clock = options.env.clock
-    this.#oldSegments = new OldSegments(options.log, options.env.clock, options.older)
+    this.#retention = new SegmentRetention(options.log, options.env.clock, options.older)
     const { log, older, rebuilds, formatLevel } = options
     const { clock } = options.env
     const logger = options.env.log.child({ topic: options.topic, partition: options.index })
@@ -103,7 +103,7 @@ export class Partition {
       },
     })
     const index = new AbortedIndex({ ...shared, producers, onLoaded: () => this.#wake() })
-    const stable = new StableRecords({ log, older, producers, index, formatLevel })
+    const stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
     this.producers = producers
     this.#abortedIndex = index
     this.stable = stable
@@ -165,18 +165,18 @@ export class Partition {
       },
       onLogStartChanged: () => this.#wake(),
       allowsRelease: () => !this.isCompacted,
-      remoteEnd: () => (this.isCompacted ? undefined : this.#oldSegments.remoteEnd(this.config)),
+      remoteEnd: () => (this.isCompacted ? undefined : this.#retention.remoteEnd(this.config)),
       verifyRemote: ({ from, to }) => this.older?.verifiedUpTo(from, to) ?? Promise.resolve(from),
       onClosed: () => this.close(),
     })
   }
 
-  /** See `StableRecords.lastStableOffset`. Listeners are woken when it becomes known. */
+  /** See `ReadCommittedView.lastStableOffset`. Listeners are woken when it becomes known. */
   get lastStableOffset(): Offset | undefined {
     return this.stable.lastStableOffset
   }
 
-  /** See `StableRecords.abortedIn`. */
+  /** See `ReadCommittedView.abortedIn`. */
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
     return this.stable.abortedIn(from, to)
   }
@@ -196,7 +196,7 @@ export class Partition {
   }
 
   /**
-   * Appends one client batch. The append is synchronous, so calls keep their order in the log. For an accepted batch, `onceSafe`
+   * Appends one client batch. The append is synchronous, so calls keep their order in the log. For an accepted batch, `onceAcknowledgeable`
    * reports the commit outcome.
    */
   produce(request: ProduceRequest): ProduceResult {
@@ -209,11 +209,11 @@ export class Partition {
     return appendRestored(this, records)
   }
 
-  fetch(request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
+  fetch(request: FetchRequest): PartitionFetchResult | Promise<PartitionFetchResult> {
     return readForFetch(this, request)
   }
 
-  listOffset(request: ListOffsetRequest): Promise<ListOffsetAnswer> {
+  listOffset(request: ListOffsetRequest): Promise<ListOffsetResult> {
     return listOffset(this, request)
   }
 
@@ -259,7 +259,7 @@ export class Partition {
   }
 
   async #advanceLogStart(to: Offset): Promise<ErrorCode> {
-    const areKept = await this.producers.keepPast(to)
+    const areKept = await this.producers.ensureSnapshotCovers(to)
     // A closed partition saves no producer snapshot, so its log start must stay.
     const lost = this.#closed ? ErrorCode.NOT_LEADER_OR_FOLLOWER : checkLeader(this.log.role, -1)
     if (lost !== ErrorCode.NONE) return lost
@@ -278,23 +278,23 @@ export class Partition {
    */
   async applyRetention(): Promise<boolean> {
     if (this.#closed) return false
-    this.#oldSegments.look()
-    const isReleased = await this.#release(() => this.#oldSegments.toRelease(this.config))
-    if (!this.#closed && this.#oldSegments.isRollDue(this.config)) this.log.roll()
+    this.#retention.trackUntimedSegments()
+    const isReleased = await this.#release(() => this.#retention.localRetentionEnd(this.config))
+    if (!this.#closed && this.#retention.isRollDue(this.config)) this.log.roll()
     // A restore or a link sets the log start itself. Tiered segments still leave the disk.
     if (this.isReadOnly) return isReleased
     const { role } = this.log
     const { config } = this
     if (!config['cleanup.policy'].includes('delete')) return isReleased
     if (this.#closed || role.kind !== 'leader' || !role.established) return isReleased
-    const start = await this.#oldSegments.expired(config).catch((error: unknown) => {
+    const start = await this.#retention.expired(config).catch((error: unknown) => {
       // The object store reader has already logged the failure, and the next retention check retries.
       if (error instanceof ObjectStoreError) return undefined
       throw error
     })
     if (start === undefined || this.#closed || this.log.role !== role) return isReleased
     // If the producer snapshot cannot be saved (on a completely full disk), each replica retries before its log start moves.
-    await this.producers.keepPast(start)
+    await this.producers.ensureSnapshotCovers(start)
     if (this.#closed || this.log.role !== role) return isReleased
     // Reading the object store and writing the snapshot take time, during which an operator may have raised the retention.
     if (this.isRestoring || !isSameRetention(config, this.config)) return isReleased
@@ -316,14 +316,14 @@ export class Partition {
   }
 
   /** Frees space on a full disk by deleting some local segments that are also in tiered storage. */
-  async makeRoom(): Promise<void> {
+  async freeDiskSpace(): Promise<void> {
     // If tiering has been disabled, local segments must stay, because the log start follows the local log start.
-    await this.#release(() => (this.isTiered ? this.#oldSegments.toMakeRoom() : undefined))
+    await this.#release(() => (this.isTiered ? this.#retention.diskFullReleaseEnd() : undefined))
   }
 
   /** Deletes local copies of tiered segments. `upTo` is re-evaluated after each wait, because the log may have changed meanwhile. */
   async #release(upTo: () => Offset | undefined): Promise<boolean> {
-    const to = await this.#oldSegments.verified(() => (this.#closed ? undefined : upTo()))
+    const to = await this.#retention.verified(() => (this.#closed ? undefined : upTo()))
     return to !== undefined && this.log.release(to)
   }
 
@@ -340,16 +340,16 @@ export class Partition {
 
   /** Call periodically, so that a restart has little to replay even after a kill. */
   checkpoint(): void {
-    this.producers.saveWhereResting()
+    this.producers.snapshotIfIdle()
     this.#abortedIndex.maintain()
   }
 
   /** Wakes `listener` on every progress until it is removed. */
-  addListener(listener: ProgressListener): Placed<ProgressListener> {
+  addListener(listener: ProgressListener): BagHandle<ProgressListener> {
     return this.#listeners.add(listener)
   }
 
-  removeListener(placed: Placed<ProgressListener>): void {
+  removeListener(placed: BagHandle<ProgressListener>): void {
     this.#listeners.remove(placed)
   }
 

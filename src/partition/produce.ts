@@ -1,7 +1,7 @@
 // The append path of a client's batch: checks leadership, min.insync.replicas, validity, transaction and sequence, then appends. All
 // of it is synchronous, so that pipelined requests keep their order. Only the commit is asynchronous.
 
-import { isRestoring, minInSyncOf, type TopicConfigs } from '../base/config/topic-configs.ts'
+import { isRestoring, effectiveMinIsr, type TopicConfigs } from '../base/config/topic-configs.ts'
 import type { Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { majorityOf } from '../base/voter-set.ts'
@@ -14,20 +14,20 @@ import {
   producerIdAt,
 } from '../records/batch-header.ts'
 import { type Codec, UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
-import { recompressed, setTimestamps } from '../records/rewrite.ts'
-import { validatedOrRepaired } from '../records/repair.ts'
+import { recompressBatch, setTimestamps } from '../records/rewrite.ts'
+import { validateOrRepairBatch } from '../records/repair.ts'
 import type { RecordError, ValidationRules, ValidBatch } from '../records/validate.ts'
 import { unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { VerifiedJoin } from '../replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
-import type { Traffic } from './partition.ts'
+import type { PartitionTraffic } from './partition.ts'
 import { endOfBatch } from './producers/producer-state.ts'
 import type { ProducerTracker } from './producers/producer-tracker.ts'
 import type { PartitionTransactions } from './transactions/participant.ts'
 
 /** The transaction coordinator's response for a batch that begins a transaction in this partition. */
-export type ProduceJoin =
+export type TransactionJoinOutcome =
   | ({ readonly kind: 'joined' } & VerifiedJoin)
   | { readonly kind: 'refused'; readonly error: ErrorCode; readonly message: string | null }
 
@@ -43,7 +43,7 @@ export interface ProduceRequest {
   /** The cluster's feature level allows timestamps beyond ±2^53. */
   readonly wideTimestampsAllowed?: boolean
   /** Undefined if the coordinator was not called. */
-  readonly join?: ProduceJoin | undefined
+  readonly join?: TransactionJoinOutcome | undefined
   /** A transactional producer raises its epoch with every transaction (transaction version 2). */
   readonly hasEpochPerTransaction?: boolean
 }
@@ -53,7 +53,7 @@ export interface ProduceTarget {
   readonly config: TopicConfigs
   readonly producers: ProducerTracker
   readonly transactions: PartitionTransactions
-  readonly traffic: Pick<Traffic, 'producedBytes' | 'producedRecords'>
+  readonly traffic: Pick<PartitionTraffic, 'producedBytes' | 'producedRecords'>
 }
 
 /** The batch was rejected, and nothing was written. */
@@ -64,7 +64,7 @@ export interface ProduceRefused {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** The batch was appended, or is a duplicate of one in the log. `onceSafe` reports the commit outcome. */
+/** The batch was appended, or is a duplicate of one in the log. `onceAcknowledgeable` reports the commit outcome. */
 export interface ProduceAccepted {
   readonly kind: 'accepted'
   /** Undefined for a duplicate whose original offset is no longer known. */
@@ -83,7 +83,7 @@ export type ProduceResult = ProduceRefused | ProduceAccepted
  * Reports the outcome once an accepted batch is committed on enough replicas, or has failed. As with `onceCommitted`, `settle` may be
  * called synchronously, and must neither throw nor touch a log.
  */
-export function onceSafe(
+export function onceAcknowledgeable(
   log: ReplicatedLog,
   { end, voters }: ProduceAccepted,
   settle: (outcome: CommitOutcome, token: number) => void,
@@ -106,14 +106,14 @@ export function appendProduced(target: ProduceTarget, request: ProduceRequest, n
   // The batch may not have been validated yet, so check its length.
   if (result.kind === 'refused' && records !== null && records.length >= BATCH_HEADER_BYTES) {
     const { error } = result
-    if (RETRIABLE.has(error)) target.producers.judge.refused(records, error)
-    else if (comesInPieces(error, records)) target.producers.judge.refused(records, undefined)
+    if (RETRIABLE.has(error)) target.producers.judge.onRejected(records, error)
+    else if (willBeSplit(error, records)) target.producers.judge.onRejected(records, undefined)
   }
   return result
 }
 
 /** The Java producer splits a multi-record batch that was too large, and resends the pieces with the original sequences. */
-function comesInPieces(error: ErrorCode, records: Uint8Array): boolean {
+function willBeSplit(error: ErrorCode, records: Uint8Array): boolean {
   return error === ErrorCode.MESSAGE_TOO_LARGE && lastOffsetDeltaAt(records, 0) > 0
 }
 
@@ -123,7 +123,7 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
   if (isRestoring(config)) {
     return refused(ErrorCode.NOT_ENOUGH_REPLICAS, 'the topic is being restored (chronik.restoring)')
   }
-  const minInSync = minInSyncOf(config, log.voters.length)
+  const minInSync = effectiveMinIsr(config, log.voters.length)
   if (request.acks === -1 && request.inSyncReplicas < minInSync) {
     return refused(
       ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -131,12 +131,12 @@ function decide(target: ProduceTarget, request: ProduceRequest, nowMs: number): 
     )
   }
   if (request.records === null) return refused(ErrorCode.INVALID_RECORD, 'there is no record batch')
-  const { records, valid } = validatedOrRepaired(request.records, rulesFor(config, request, nowMs))
+  const { records, valid } = validateOrRepairBatch(request.records, rulesFor(config, request, nowMs))
   if (valid.kind === 'invalid') {
     const { message, recordErrors } = valid
     return { kind: 'refused', error: ErrorCode[valid.error], message, recordErrors }
   }
-  const stored = asStored(records, valid, config)
+  const stored = withTopicCompression(records, valid, config)
   const tooLarge = sizeProblem(stored, config)
   if (tooLarge !== undefined) return tooLarge
   const voters = request.acks === -1 ? votersBeyondMajority(target) : undefined
@@ -164,7 +164,7 @@ function rulesFor(
 }
 
 /** Recompresses the batch if the topic's `compression.type` requires it. */
-function asStored(records: Uint8Array, valid: ValidBatch, config: TopicConfigs): Uint8Array {
+function withTopicCompression(records: Uint8Array, valid: ValidBatch, config: TopicConfigs): Uint8Array {
   const type = config['compression.type']
   const codec = type === 'uncompressed' ? 'none' : type
   if (codec === 'producer' || codec === valid.codec) return records
@@ -173,7 +173,7 @@ function asStored(records: Uint8Array, valid: ValidBatch, config: TopicConfigs):
     zstd: config['compression.zstd.level'],
   }
   const payload = valid.decompressed ?? records.subarray(BATCH_HEADER_BYTES)
-  return recompressed(records, payload, { codec, level: levels[codec] })
+  return recompressBatch(records, payload, { codec, level: levels[codec] })
 }
 
 /** Checks the size again, because recompression may have grown the batch. */
@@ -201,7 +201,7 @@ function votersBeyondMajority({ log, config }: ProduceTarget): number | undefine
   if (config['min.insync.replicas'] === 1) return undefined
   const { nodes, sets } = log.voterSet
   for (const { length } of sets) {
-    if (minInSyncOf(config, length) > majorityOf(length)) return minInSyncOf(config, nodes.length)
+    if (effectiveMinIsr(config, length) > majorityOf(length)) return effectiveMinIsr(config, nodes.length)
   }
   return undefined
 }
@@ -251,7 +251,7 @@ function checkProducer(
 function checkTransaction(
   { producers, transactions }: ProduceTarget,
   records: Uint8Array,
-  join: ProduceJoin | undefined,
+  join: TransactionJoinOutcome | undefined,
 ): ProduceRefused | undefined {
   if (isTransactionalAt(records, 0)) {
     const refusal = join?.kind === 'refused' ? join : transactions.admit(records, join)

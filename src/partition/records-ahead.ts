@@ -6,7 +6,7 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../records/read.ts'
 import type { StoredBytes } from '../storage/store.ts'
-import { readAnywhere, type WholeLog } from './whole-log.ts'
+import { readLocalOrRemote, type LocalAndRemoteLog } from './whole-log.ts'
 
 /** The size of each read of the search. Small, because empty batches take little space. */
 const SEARCH_BYTES = 256 * 1024
@@ -17,7 +17,7 @@ export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes 
   if (first !== undefined && first.length > 0 && hasRecordFrom(first, 0, from)) return stored
   let left = 0
   for (const [i, chunk] of stored.chunks.entries()) {
-    for (const at of header.batchesIn(chunk)) {
+    for (const at of header.batchPositionsIn(chunk)) {
       if (!hasRecordFrom(chunk, at, from)) continue
       const chunks = [chunk.subarray(at), ...stored.chunks.slice(i + 1)]
       return { ...stored, chunks, bytes: stored.bytes - left - at }
@@ -28,10 +28,10 @@ export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes 
 }
 
 /** The offset of the first batch that has a record at or after `from`, or `end()` if there is none below it. */
-export async function findRecordAhead(records: WholeLog, from: Offset, end: () => Offset): Promise<Offset> {
+export async function findRecordAhead(records: LocalAndRemoteLog, from: Offset, end: () => Offset): Promise<Offset> {
   for (let next = from; next < end();) {
     const wanted = { from: next, below: end(), maxBytes: SEARCH_BYTES }
-    const stored = await readAnywhere(records, wanted)
+    const stored = await readLocalOrRemote(records, wanted)
     const found = fromFirstRecord(stored, from)?.chunks[0]
     const base = found && header.baseOffsetAt(found, 0)
     next = stored.next

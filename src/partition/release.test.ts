@@ -9,10 +9,10 @@ import { DEFAULT_TIMING } from '../replication/options.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
 import { AppliedLog } from '../replicated-log/applied-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { aloneIn } from '../replicated-log/testing/alone.ts'
+import { soleVoterOf } from '../replicated-log/testing/alone.ts'
 import type { Store } from '../storage/store.ts'
 import { SMALL_LOG } from '../storage/testing/batches.ts'
-import { World } from '../storage/testing/world.ts'
+import { StoreTestMachine } from '../storage/testing/world.ts'
 import { type Partition } from './partition.ts'
 import { produced, producer } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
@@ -24,16 +24,16 @@ interface Opened {
 }
 
 /** A segment holds one batch. */
-async function opened(world: World, config: Parameters<typeof fixture>[0] = {}): Promise<Opened> {
+async function opened(world: StoreTestMachine, config: Parameters<typeof fixture>[0] = {}): Promise<Opened> {
   const store = await world.open({ directBytesMin: 1, tailCacheBytes: 1 })
-  const node = MultiRaft.alone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
+  const node = MultiRaft.standalone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: world.env.host })
   const log = await world.do(
     host.open({
       id: asLogId('t-0'),
       directory: 't-0',
       config: { ...SMALL_LOG, segmentBytes: 50 },
-      voters: aloneIn(store),
+      voters: soleVoterOf(store),
     }),
   )
   const { partition } = fixture({ ...config, log })
@@ -41,7 +41,7 @@ async function opened(world: World, config: Parameters<typeof fixture>[0] = {}):
   return { store, log, partition }
 }
 
-const writeFour = async (world: World, { store, partition }: Opened): Promise<void> => {
+const writeFour = async (world: StoreTestMachine, { store, partition }: Opened): Promise<void> => {
   for (let i = 0; i < 4; i++) {
     await world.do(produced(partition, batchOf([`${i}`], producer(i))).completed)
     await world.do(store.flush())
@@ -49,7 +49,7 @@ const writeFour = async (world: World, { store, partition }: Opened): Promise<vo
 }
 
 test('only sealed, committed segments are deleted locally, given the feature level and a producer snapshot', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const all = await opened(world)
   await writeFour(world, all)
   const { store, log } = all
@@ -73,7 +73,7 @@ test('only sealed, committed segments are deleted locally, given the feature lev
 })
 
 test('compacted logs, and logs that are read in full at startup, keep all their segments locally', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const all = await opened(world)
   await writeFour(world, all)
   await world.do(all.store.raiseLevel(Level.TIERS))

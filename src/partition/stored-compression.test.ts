@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../base/crc32c.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ATTRIBUTES_AT, batchBytesAt, batchesIn, codecIdAt, crcAt } from '../records/batch-header.ts'
+import { ATTRIBUTES_AT, batchBytesAt, batchPositionsIn, codecIdAt, crcAt } from '../records/batch-header.ts'
 import { codecOf } from '../records/codecs.ts'
 import { at, produced, producer, refusal, values } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
@@ -20,7 +20,7 @@ test('a topic with a compression.type stores batches with that codec, however th
     }
     const { records } = await partition.fetch(at(0))
     const stored = (records?.chunks ?? []).flatMap((chunk) =>
-      [...batchesIn(chunk)].map((place) => codecOf(codecIdAt(chunk, place))),
+      [...batchPositionsIn(chunk)].map((place) => codecOf(codecIdAt(chunk, place))),
     )
     assert.deepEqual(stored, [codec, codec, codec])
     assert.deepEqual(

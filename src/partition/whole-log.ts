@@ -5,7 +5,7 @@ import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { type ReadRequest, StoreError, type StoredBytes } from '../storage/store.ts'
 
-export interface WholeLog {
+export interface LocalAndRemoteLog {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
   /** The part in tiered storage. Undefined if all data is local. */
   readonly older: RemoteLog | undefined
@@ -14,18 +14,18 @@ export interface WholeLog {
 type SeekableLog = Pick<ReplicatedLog, 'id' | 'logStart' | 'seekTimestamp'>
 
 /** Like `ReplicatedLog.read`, but falls back to tiered storage, which may be slow or fail with ObjectStoreError. */
-export async function readAnywhere({ log, older }: WholeLog, request: ReadRequest): Promise<StoredBytes> {
+export async function readLocalOrRemote({ log, older }: LocalAndRemoteLog, request: ReadRequest): Promise<StoredBytes> {
   try {
     return await log.read(request)
   } catch (error) {
-    if (!isElsewhere(error) || older === undefined) throw error
+    if (!isNotLocalError(error) || older === undefined) throw error
   }
-  return readOlder({ log, older }, request)
+  return readFromRemoteLog({ log, older }, request)
 }
 
 /** Reads from tiered storage after the local log failed with `not-local`. The data may have been local until a moment ago. */
-export async function readOlder(
-  { log, older }: WholeLog & { readonly older: RemoteLog },
+export async function readFromRemoteLog(
+  { log, older }: LocalAndRemoteLog & { readonly older: RemoteLog },
   request: ReadRequest,
 ): Promise<StoredBytes> {
   const below = asOffset(Math.min(request.below, Math.max(log.localStart, request.from + 1)))
@@ -38,7 +38,7 @@ export async function readOlder(
   }
 }
 
-export function isElsewhere(error: unknown): boolean {
+export function isNotLocalError(error: unknown): boolean {
   return error instanceof StoreError && error.code === 'not-local'
 }
 
@@ -46,8 +46,8 @@ export function isElsewhere(error: unknown): boolean {
  * Like `ReplicatedLog.seekTimestamp`, across tiered and local data. Retries if the local log start moves during the search. Fails if
  * part of the log cannot be searched, because the first match could be there.
  */
-export async function seekAnywhere(
-  { log, older }: WholeLog & { readonly log: SeekableLog },
+export async function seekTimestampLocalOrRemote(
+  { log, older }: LocalAndRemoteLog & { readonly log: SeekableLog },
   timestampMs: number,
   below: Offset,
 ): Promise<Offset | undefined> {

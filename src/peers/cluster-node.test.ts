@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import type { LevelRange } from '../base/format-level.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import { Simulation } from '../env/sim/simulation.ts'
@@ -34,7 +34,7 @@ class Member {
   readonly store
   readonly #others: readonly PeerAddress[]
 
-  constructor(simulation: Simulation, index: number, levels: LevelRange) {
+  constructor(simulation: Simulation, index: number, levels: FeatureLevelRange) {
     const nodeId = asNodeId(index)
     this.env = simulation.host(hostName(index)).boot()
     this.#others = ADDRESSES.filter((address) => address.nodeId !== nodeId)
@@ -46,7 +46,7 @@ class Member {
         current: (voter: string) => this.replaced.get(voter) ?? voter,
         accept: () => Promise.resolve(),
       },
-      levelAge: { ms: 0, keep: () => Promise.resolve() },
+      levelAge: { ms: 0, persistIfDue: () => Promise.resolve() },
       suspect: false,
       full: false,
       flush: () => Promise.resolve(),
@@ -119,11 +119,11 @@ test("a node's stop signal is forgotten when it restarts", async () => {
   const { simulation, one, two, pass } = await twoNodes()
   two.cluster.stopOrder.begin()
   await simulation.settle(one.cluster.stopOrder.exchange())
-  assert.ok(one.cluster.stopOrder.isTold(TWO))
+  assert.ok(one.cluster.stopOrder.isStopRequested(TWO))
   simulation.host(hostName(2)).kill()
   await simulation.settle(new Member(simulation, 2, { min: 1, max: 3 }).join())
   await pass(2_000)
-  assert.ok(!one.cluster.stopOrder.isTold(TWO))
+  assert.ok(!one.cluster.stopOrder.isStopRequested(TWO))
 })
 
 test('R8, R5: a node may lead if it is up, has disk space and is not suspect', async () => {
@@ -200,7 +200,7 @@ async function askAsClient(simulation: Simulation, { cluster }: Member): Promise
 }
 
 function greetClients({ cluster }: Member): void {
-  cluster.takeClients((from, connection) => {
+  cluster.setClientHandler((from, connection) => {
     connection.start({ onData: () => {}, onClose: () => {} })
     connection.write([new TextEncoder().encode(`hello ${from}`)])
     connection.close()

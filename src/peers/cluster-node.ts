@@ -3,8 +3,8 @@
 
 import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
-import { voterOf } from '../base/directory-id.ts'
-import type { LevelRange } from '../base/format-level.ts'
+import { originalDirectoryId } from '../base/directory-id.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
 import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
@@ -17,10 +17,10 @@ import type { Formation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
 import type { LivenessHandlers } from './liveness/liveness-options.ts'
-import { type BuildFacts, PeerLevels } from './peer-levels.ts'
+import { type NodeBuildInfo, PeerLevels } from './peer-levels.ts'
 import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
-import type { FrameNotes } from './transport/frames.ts'
+import type { FrameSendOptions } from './transport/frames.ts'
 import type { EntryQueue } from './transport/send-queue.ts'
 import { type Lane, type NodeIdentity, type PeerAddress, type PeerState, Transport } from './transport/transport.ts'
 
@@ -40,7 +40,7 @@ export interface ClusterNodeOptions {
   /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]
   /** The feature levels that this node supports. */
-  readonly levels: LevelRange
+  readonly levels: FeatureLevelRange
 }
 
 export interface JoinOptions {
@@ -134,7 +134,7 @@ export class ClusterNode {
       handlers: {
         onFrame: (from, lane, frame) => this.#onFrame(from, lane, frame, handlers),
         onPeerUp: (peer) => {
-          if (!this.#counts(peer)) return this.#formation?.turnAway(peer.nodeId)
+          if (!this.#isCurrentDirectory(peer)) return this.#formation?.turnAway(peer.nodeId)
           this.#levels.peerUp(peer.nodeId)
           this.stopOrder.peerUp(peer.nodeId)
           liveness.transportUp(peer)
@@ -153,7 +153,7 @@ export class ClusterNode {
           this.#onMemberRequest(from, connection)
         },
         onClient: (from, connection) => {
-          if (this.#onClient === undefined || !this.#counts(from)) return connection.destroy()
+          if (this.#onClient === undefined || !this.#isCurrentDirectory(from)) return connection.destroy()
           this.#onClient(from.nodeId, connection)
         },
       },
@@ -249,26 +249,26 @@ export class ClusterNode {
   }
 
   /** A human-readable reason why the peer is unreachable. Undefined if it is reachable or the reason is not known yet. */
-  troubleWith(peer: NodeId): string | undefined {
+  connectionProblemOf(peer: NodeId): string | undefined {
     return this.#transport?.peerState(peer)?.trouble
   }
 
   /** Formats nodes with their connection problems, for example `node 2 (the name n2 is not known), node 3`. */
-  named(nodes: readonly NodeId[]): string {
+  describeNodes(nodes: readonly NodeId[]): string {
     const nameOf = (node: NodeId): string => {
-      const trouble = this.troubleWith(node)
+      const trouble = this.connectionProblemOf(node)
       return trouble === undefined ? `node ${node}` : `node ${node} (${trouble})`
     }
     return nodes.map(nameOf).join(', ')
   }
 
   /** The build that the node runs. Undefined if it is down or has not reported its build yet. */
-  buildOf(node: NodeId): BuildFacts | undefined {
+  buildOf(node: NodeId): NodeBuildInfo | undefined {
     return node === this.nodeId ? this.#levels.own : this.#levels.of(node)
   }
 
   /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     return this.#transport?.send(to, lane, frame, notes) ?? false
   }
 
@@ -283,7 +283,7 @@ export class ClusterNode {
   }
 
   /** Sets the handler for Kafka client connections from other nodes. Until then they are closed at once. */
-  takeClients(onClient: (from: NodeId, connection: Connection) => void): void {
+  setClientHandler(onClient: (from: NodeId, connection: Connection) => void): void {
     this.#onClient = onClient
   }
 
@@ -294,7 +294,7 @@ export class ClusterNode {
   }
 
   /** Sets the handler of membership connections; until then they are closed at once. */
-  takeMemberRequests(handler: (from: NodeIdentity, connection: Connection) => void): void {
+  setMemberRequestHandler(handler: (from: NodeIdentity, connection: Connection) => void): void {
     this.#onMemberRequest = handler
   }
 
@@ -373,7 +373,7 @@ export class ClusterNode {
   #onFrame(from: NodeIdentity, lane: Lane, frame: Uint8Array, handlers: ClusterHandlers): void {
     const reader = new Reader(frame)
     const kind = reader.uint8()
-    if (kind !== FrameKind.FORMATION && !this.#counts(from)) return
+    if (kind !== FrameKind.FORMATION && !this.#isCurrentDirectory(from)) return
     switch (kind) {
       case FrameKind.LIVENESS:
         return this.#liveness?.receive(from, reader.rest())
@@ -389,8 +389,8 @@ export class ClusterNode {
   }
 
   /** Law R6: returns false for a directory that has been replaced, or a replacement that this node has not accepted. */
-  #counts({ directoryId }: NodeIdentity): boolean {
-    return this.store.replacedDirectories.current(voterOf(directoryId)) === directoryId
+  #isCurrentDirectory({ directoryId }: NodeIdentity): boolean {
+    return this.store.replacedDirectories.current(originalDirectoryId(directoryId)) === directoryId
   }
 
   async close(): Promise<void> {

@@ -2,7 +2,7 @@
 // incoming body, and the check whether a peer supports the RPC are all derived from it.
 
 import type { NodeId } from '../base/brand.ts'
-import type { LevelRange } from '../base/format-level.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import { CallMethod } from './methods.ts'
 import type { RpcBody } from './rpc-bodies.ts'
 import { CallError, type RpcTransport } from './rpc.ts'
@@ -20,7 +20,7 @@ export interface RpcDefinitionOptions<Request, Response> {
 
 /** What a peer has reported of its build. */
 export interface PeerBuild {
-  readonly levels: LevelRange
+  readonly levels: FeatureLevelRange
   readonly lastCall: number
 }
 

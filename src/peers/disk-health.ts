@@ -16,7 +16,7 @@ const STEADY_MS = 5_000
 /** Caps the reported sync latency, since election timeouts are extended by a multiple of it. */
 const SYNC_MS_MAX = 1_000
 
-const NOTHING_MS = 0.1
+const EMPTY_FLUSH_MS = 0.1
 
 /** A node's status is a u8 version and u8 flags. Later versions may append fields. */
 const STATUS_VERSION = 1
@@ -58,8 +58,8 @@ export class DiskHealth {
   /** Time since the disk last recovered from a stall. */
   #steadyMs = STEADY_MS
   #leaving = false
-  #toldFit = true
-  #toldFlags = 0
+  #publishedFit = true
+  #publishedFlags = 0
   #closed = false
 
   constructor(options: DiskHealthOptions) {
@@ -102,7 +102,7 @@ export class DiskHealth {
   }
 
   start(): void {
-    this.#say()
+    this.#publishStatus()
     this.#probe()
   }
 
@@ -152,9 +152,9 @@ export class DiskHealth {
       // No error handling is needed, because a failed sync ends the process in the code that writes.
       void flush().then(() => {
         this.#waitedMs = undefined
-        this.#measured(clock.monotonicMs() - this.#flushedMs)
-        this.#answered()
-        this.#tell()
+        this.#recordLatency(clock.monotonicMs() - this.#flushedMs)
+        this.#clearStall()
+        this.#publishChanges()
       })
     } else {
       this.#waitedMs += sinceMs
@@ -166,12 +166,12 @@ export class DiskHealth {
   }
 
   /** Updates the moving average. A flush with nothing to write is instant and uninformative, so it gets little weight. */
-  #measured(ms: number): void {
-    const smoothed = this.#syncMs + (ms - this.#syncMs) * (ms < NOTHING_MS ? 1 / 32 : 1 / 4)
+  #recordLatency(ms: number): void {
+    const smoothed = this.#syncMs + (ms - this.#syncMs) * (ms < EMPTY_FLUSH_MS ? 1 / 32 : 1 / 4)
     this.#syncMs = Math.min(smoothed, SYNC_MS_MAX)
   }
 
-  #answered(): void {
+  #clearStall(): void {
     if (!this.#stalled) return
     this.#stalled = false
     this.#steadyMs = 0
@@ -186,26 +186,26 @@ export class DiskHealth {
   }
 
   #check(): void {
-    this.#tell()
+    this.#publishChanges()
     if (this.#closed) return
     if (!this.fit || this.#options.isFull()) this.#options.onHandOver()
   }
 
-  #tell(): void {
+  #publishChanges(): void {
     if (this.#closed) return
     const flags = this.#flags
-    if (flags !== this.#toldFlags) {
-      this.#toldFlags = flags
-      this.#say()
+    if (flags !== this.#publishedFlags) {
+      this.#publishedFlags = flags
+      this.#publishStatus()
     }
     const { fit } = this
-    if (fit !== this.#toldFit) {
-      this.#toldFit = fit
+    if (fit !== this.#publishedFit) {
+      this.#publishedFit = fit
       this.#options.onChanged(fit)
     }
   }
 
-  #say(): void {
-    this.#options.say(Uint8Array.of(STATUS_VERSION, this.#toldFlags))
+  #publishStatus(): void {
+    this.#options.say(Uint8Array.of(STATUS_VERSION, this.#publishedFlags))
   }
 }

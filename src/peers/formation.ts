@@ -7,7 +7,7 @@
 // that joined later are not in the static list, so every founder first listens for their connections (`founding-delay.ts`).
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { generationOf, isSuccessor, voterOf } from '../base/directory-id.ts'
+import { directoryGeneration, isSuccessorDirectoryId, originalDirectoryId } from '../base/directory-id.ts'
 import type { Voter } from '../base/voter.ts'
 import type { Logger, Timer, Timers } from '../env/env.ts'
 import type { Store } from '../storage/store.ts'
@@ -62,14 +62,14 @@ export interface FormationOptions {
   readonly adopt: (cluster: FormedCluster) => Promise<void>
 }
 
-const SAY_EVERY_MS = 50
-const COMPLAIN_EVERY_MS = 10_000
+const STATUS_INTERVAL_MS = 50
+const WARN_INTERVAL_MS = 10_000
 
 export class Formation {
   readonly #options: FormationOptions
   readonly #list: string
   /** The latest status from each peer's current process. */
-  readonly #said = new Map<NodeId, { readonly identity: NodeIdentity; readonly status: FormationStatus }>()
+  readonly #peerStatuses = new Map<NodeId, { readonly identity: NodeIdentity; readonly status: FormationStatus }>()
   #formed: FormedCluster | undefined
   #adopting = false
   #timer: Timer | undefined
@@ -77,7 +77,7 @@ export class Formation {
   #failed: ((error: Error) => void) | undefined
   #rounds = 0
   /** The id under which this directory asks to replace a lost one. */
-  #asks: string | undefined
+  #replacementId: string | undefined
   #waitsFor: string | undefined
   /** True if `#waitsFor` is about the lack of an intact majority. */
   #lacksMajority = false
@@ -99,7 +99,7 @@ export class Formation {
     return new Promise((resolve, reject) => {
       this.#done = resolve
       this.#failed = reject
-      this.#say()
+      this.#broadcastStatus()
     })
   }
 
@@ -111,11 +111,11 @@ export class Formation {
     if (status.asks !== null) void this.#accept(from, status.asks)
     this.#lookForSuccessor(status)
     if (this.#formed !== undefined) {
-      if (status.formed === null) this.#sayTo(from.nodeId)
+      if (status.formed === null) this.#sendStatus(from.nodeId)
       return
     }
-    this.#said.set(from.nodeId, { identity: from, status })
-    this.#consider()
+    this.#peerStatuses.set(from.nodeId, { identity: from, status })
+    this.#tryFormOrJoin()
   }
 
   /** Called when the Raft listener has rejected a handshake. */
@@ -124,7 +124,7 @@ export class Formation {
   }
 
   /** True while this node still listens for an existing cluster, or has heard of one that its directory does not belong to. */
-  get #holdsFounding(): boolean {
+  get #isFoundingBlocked(): boolean {
     const { delay, membership } = this.#options
     if (this.clusterId !== undefined) return false
     return delay?.isOver === false || membership?.list !== undefined
@@ -133,7 +133,7 @@ export class Formation {
   /** Sends this node's list of members, if it has one. */
   announceMembers(to: readonly NodeId[]): void {
     if (this.#formed === undefined || this.#options.membership?.list === undefined) return
-    for (const node of to) this.#sayTo(node)
+    for (const node of to) this.#sendStatus(node)
   }
 
   /** Used instead of `run` by a standalone node that has opened a Raft listener, whose cluster id is only in the metadata. */
@@ -154,16 +154,16 @@ export class Formation {
 
   /** Sends this node's status to a rejected peer, so that the peer learns why it must not take part. */
   turnAway(node: NodeId): void {
-    this.#sayTo(node)
+    this.#sendStatus(node)
   }
 
   /** Records a peer's replacement disk, and acknowledges it once that is durable. */
   async #accept({ nodeId, directoryId }: NodeIdentity, as: string): Promise<void> {
     const { store, log } = this.#options
     const voter = this.#directoryOf(nodeId, this.#formed?.voters ?? [])
-    const isItsOwn = voter === undefined || voter === voterOf(as)
-    if (!isSuccessor(as, directoryId) || !isItsOwn) return
-    if (store.replacedDirectories.current(voterOf(as)) !== as) {
+    const isItsOwn = voter === undefined || voter === originalDirectoryId(as)
+    if (!isSuccessorDirectoryId(as, directoryId) || !isItsOwn) return
+    if (store.replacedDirectories.current(originalDirectoryId(as)) !== as) {
       log.warn('a replacement disk is taking the place of a lost one', { event: 'damage', node: nodeId })
     }
     try {
@@ -172,19 +172,21 @@ export class Formation {
       log.warn('the replacement disk of a node could not be recorded', { node: nodeId, error: String(error) })
       return
     }
-    this.#sayTo(nodeId)
+    this.#sendStatus(nodeId)
   }
 
   /** Detects that this node is running on a directory that has since been replaced. */
   #lookForSuccessor({ replaced }: FormationStatus): void {
     const { directoryId, presentId } = this.#options.self
-    const later = replaced.find((id) => voterOf(id) === directoryId && generationOf(id) > generationOf(presentId))
+    const later = replaced.find(
+      (id) => originalDirectoryId(id) === directoryId && directoryGeneration(id) > directoryGeneration(presentId),
+    )
     if (later !== undefined) this.#options.onReplaced(later)
   }
 
   /** Discards the status of a process that went down. */
   peerDown(node: NodeId): void {
-    this.#said.delete(node)
+    this.#peerStatuses.delete(node)
   }
 
   close(): void {
@@ -193,26 +195,26 @@ export class Formation {
     this.#settled()
   }
 
-  #say(): void {
-    for (const nodeId of this.#others) this.#sayTo(nodeId)
-    if (this.#rounds++ % (COMPLAIN_EVERY_MS / SAY_EVERY_MS) === 0) this.#complain()
-    this.#consider()
+  #broadcastStatus(): void {
+    for (const nodeId of this.#others) this.#sendStatus(nodeId)
+    if (this.#rounds++ % (WARN_INTERVAL_MS / STATUS_INTERVAL_MS) === 0) this.#logWaitReason()
+    this.#tryFormOrJoin()
     if (this.#done === undefined) return
-    this.#timer = this.#options.timers.after(SAY_EVERY_MS, () => this.#say())
+    this.#timer = this.#options.timers.after(STATUS_INTERVAL_MS, () => this.#broadcastStatus())
   }
 
-  #sayTo(node: NodeId): void {
+  #sendStatus(node: NodeId): void {
     const members = this.#formed && this.#options.membership?.list
     this.#options.send(
       node,
       encodeStatus({
         version: STATUS_VERSION,
         peers: this.#list,
-        lost: this.#options.lost === true || this.#holdsFounding,
+        lost: this.#options.lost === true || this.#isFoundingBlocked,
         formed: this.#own(),
         whole: this.#formed !== undefined && this.#options.isWhole(),
         replaced: this.#options.store.replacedDirectories.all,
-        asks: this.#asks ?? null,
+        asks: this.#replacementId ?? null,
         ...(members === undefined ? {} : { members }),
       }),
     )
@@ -231,7 +233,7 @@ export class Formation {
 
   /** The peers that have not sent a status yet. */
   get missing(): NodeId[] {
-    return this.#others.filter((nodeId) => !this.#said.has(nodeId))
+    return this.#others.filter((nodeId) => !this.#peerStatuses.has(nodeId))
   }
 
   /** Why a replacement disk has not taken over yet. */
@@ -247,10 +249,10 @@ export class Formation {
   /** An operator accepts the data loss, so the replacement disk stops waiting for an intact majority. Not persisted. */
   acceptLoss(): void {
     this.#lossAccepted = true
-    this.#consider()
+    this.#tryFormOrJoin()
   }
 
-  #complain(): void {
+  #logWaitReason(): void {
     if (this.#rounds <= 1) return // formation is usually instant
     const { missing } = this
     if (this.#waitsFor !== undefined) {
@@ -260,7 +262,7 @@ export class Formation {
     }
     const reason = this.#options.delay?.waitsFor
     if (reason !== undefined) this.#options.log.warn('this node founds no new cluster', { reason })
-    const lost = [...this.#said].filter(([, { status }]) => status.lost).map(([node]) => node)
+    const lost = [...this.#peerStatuses].filter(([, { status }]) => status.lost).map(([node]) => node)
     if (this.#options.lost === true) lost.push(this.#options.self.nodeId)
     if (lost.length > 0) {
       this.#options.log.warn(
@@ -274,7 +276,7 @@ export class Formation {
     })
   }
 
-  #consider(): void {
+  #tryFormOrJoin(): void {
     if (this.#done === undefined || this.#adopting) return
     const { self, peers, membership } = this.#options
     const list = membership?.list
@@ -289,18 +291,18 @@ export class Formation {
           'Start that node with its own directory, or with --join if the directory is permanently lost',
       )
     }
-    for (const { status } of this.#said.values()) {
+    for (const { status } of this.#peerStatuses.values()) {
       if (status.formed !== null) {
         this.#join(status.formed)
         return
       }
     }
-    if (this.#options.lost === true || list !== undefined || this.#holdsFounding) return
+    if (this.#options.lost === true || list !== undefined || this.#isFoundingBlocked) return
     const others = peers.filter(({ nodeId }) => nodeId !== self.nodeId)
     if (others.some(({ nodeId }) => nodeId < self.nodeId)) return
     const voters: Voter[] = [{ nodeId: self.nodeId, directoryId: self.directoryId }]
     for (const { nodeId } of others) {
-      const said = this.#said.get(nodeId)
+      const said = this.#peerStatuses.get(nodeId)
       if (said === undefined) return
       if (said.status.lost) return
       if (said.status.peers !== this.#list) {
@@ -322,7 +324,7 @@ export class Formation {
     const cluster = { clusterId, voters }
     const known = this.#directoryOf(self.nodeId, voters)
     if (known === undefined) return this.#refuseNonMember(clusterId, voters)
-    if (known !== self.directoryId) return this.#takePlaceOf(known)
+    if (known !== self.directoryId) return this.#replaceDirectory(known)
     const problem = this.#listProblem(cluster)
     if (problem !== undefined) this.#fail(problem.message)
     else this.#adopt(cluster)
@@ -335,7 +337,7 @@ export class Formation {
     )
   }
 
-  #takePlaceOf(voter: string): void {
+  #replaceDirectory(voter: string): void {
     const { self, lostDirectory, store } = this.#options
     const step = newDiskStep({
       nodeId: self.nodeId,
@@ -343,12 +345,12 @@ export class Formation {
       voter,
       lost: lostDirectory,
       lossAccepted: this.#lossAccepted,
-      others: new Map(this.#others.map((nodeId) => [nodeId, this.#said.get(nodeId)?.status])),
+      others: new Map(this.#others.map((nodeId) => [nodeId, this.#peerStatuses.get(nodeId)?.status])),
     })
     this.#waitsFor = step.kind === 'wait' || step.kind === 'ask' ? step.why : undefined
     this.#lacksMajority = 'lacksMajority' in step
     if (step.kind === 'refused') this.#fail(new FormationError(step.why))
-    if (step.kind === 'ask') this.#asks = step.as
+    if (step.kind === 'ask') this.#replacementId = step.as
     if (step.kind !== 'accepted') return
     this.#adopting = true
     store.takePlace(step.as, step.known).then(
@@ -370,10 +372,10 @@ export class Formation {
 
   #adopt(cluster: FormedCluster): void {
     this.#adopting = true
-    void this.#makeOwn(cluster)
+    void this.#persistAndAnnounce(cluster)
   }
 
-  async #makeOwn(cluster: FormedCluster): Promise<void> {
+  async #persistAndAnnounce(cluster: FormedCluster): Promise<void> {
     try {
       await this.#options.adopt(cluster)
     } catch (error) {
@@ -385,7 +387,7 @@ export class Formation {
     this.#timer?.cancel()
     this.#options.log.info('the cluster is formed', { event: 'node', cluster: cluster.clusterId })
     // The other nodes are waiting for this status.
-    for (const nodeId of this.#others) this.#sayTo(nodeId)
+    for (const nodeId of this.#others) this.#sendStatus(nodeId)
     const done = this.#done
     this.#settled()
     done?.(cluster)

@@ -5,7 +5,12 @@
 // lost.
 
 import type { NodeId } from '../base/brand.ts'
-import { generationOf, isSuccessor, successorOf, voterOf } from '../base/directory-id.ts'
+import {
+  directoryGeneration,
+  isSuccessorDirectoryId,
+  successorDirectoryId,
+  originalDirectoryId,
+} from '../base/directory-id.ts'
 import type { FormationStatus } from './formation-status.ts'
 
 export type NewDiskStep =
@@ -35,9 +40,9 @@ export interface NewDiskView {
 export function newDiskStep({ nodeId, own, voter, lost, lossAccepted, others }: NewDiskView): NewDiskStep {
   const replaced = [...others.values()].flatMap((status) => status?.replaced ?? [])
   const present = replaced
-    .filter((id) => voterOf(id) === voter)
-    .reduce((last, id) => (generationOf(id) > generationOf(last) ? id : last), voter)
-  const isOwn = isSuccessor(present, own)
+    .filter((id) => originalDirectoryId(id) === voter)
+    .reduce((last, id) => (directoryGeneration(id) > directoryGeneration(last) ? id : last), voter)
+  const isOwn = isSuccessorDirectoryId(present, own)
   const silent = [...others].filter(([, status]) => status === undefined).map(([node]) => node)
   if (lost !== undefined && silent.length > 0) {
     const why = `every other node must know of the replacement disk; missing: ${silent.join(', ')}`
@@ -62,7 +67,7 @@ export function newDiskStep({ nodeId, own, voter, lost, lossAccepted, others }: 
       `${whole === 1 ? 'is' : 'are'}. If the other disks are permanently lost too, see "chronik cluster accept-loss"`
     return { kind: 'wait', why, lacksMajority: true }
   }
-  const as = isOwn ? present : successorOf(present, own)
+  const as = isOwn ? present : successorDirectoryId(present, own)
   const unaware = [...others].filter(([, status]) => status?.replaced.includes(as) !== true)
   if (unaware.length === 0) return { kind: 'accepted', as, known: replaced }
   const nodes = unaware.map(([node]) => node).join(', ')

@@ -2,17 +2,17 @@
 // because it may have restarted as a different build. Nothing here is persisted.
 
 import type { NodeId } from '../base/brand.ts'
-import { Level, type LevelRange } from '../base/format-level.ts'
+import { Level, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import { field, int16, int64, string } from '../protocol/schema.ts'
 import { defineRpc } from './define-rpc.ts'
 import { emptyBody, structBody } from './rpc-bodies.ts'
-import { isNoMethod, type RpcTransport } from './rpc.ts'
+import { isUnsupportedRpcError, type RpcTransport } from './rpc.ts'
 import { LAST_CALL_METHOD } from './methods.ts'
 
 /** What a process reports about its build. */
-export interface BuildFacts {
-  readonly levels: LevelRange
+export interface NodeBuildInfo {
+  readonly levels: FeatureLevelRange
   /** The Chronik version, for display. Null if the build does not report it. */
   readonly version: string | null
   /** Since when that node has supported the highest of these levels, as far as is known, by this node's monotonic clock. */
@@ -24,8 +24,8 @@ export interface BuildFacts {
 /** The facts assumed for a build that lacks the BUILD RPC. */
 const WITHOUT_LEVELS = { levels: { min: Level.FIRST, max: Level.FIRST }, version: null, lastCall: 0 }
 
-const ANSWER_MS_MAX = 1_000
-const AGAIN_MS = 200
+const RPC_TIMEOUT_MS = 1_000
+const RETRY_MS = 200
 
 export const BUILD_RPC = defineRpc({
   name: 'BUILD',
@@ -49,13 +49,13 @@ export interface PeerLevelsOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
-  readonly own: { readonly levels: LevelRange; readonly version: string; readonly knownForMs: () => number }
+  readonly own: { readonly levels: FeatureLevelRange; readonly version: string; readonly knownForMs: () => number }
 }
 
 export class PeerLevels {
   readonly #options: PeerLevelsOptions
   /** One entry per connected peer. `facts` is undefined until the peer has responded. */
-  readonly #peers = new Map<NodeId, { facts: BuildFacts | undefined; again?: Timer }>()
+  readonly #peers = new Map<NodeId, { facts: NodeBuildInfo | undefined; again?: Timer }>()
 
   constructor(options: PeerLevelsOptions) {
     this.#options = options
@@ -66,7 +66,7 @@ export class PeerLevels {
     })
   }
 
-  get own(): BuildFacts {
+  get own(): NodeBuildInfo {
     const { clock, own } = this.#options
     const { levels, version, knownForMs } = own
     const knownSinceMs = clock.monotonicMs() - knownForMs()
@@ -74,7 +74,7 @@ export class PeerLevels {
   }
 
   /** Returns undefined if the peer is down or has not reported its build yet. */
-  of(peer: NodeId): BuildFacts | undefined {
+  of(peer: NodeId): NodeBuildInfo | undefined {
     return this.#peers.get(peer)?.facts
   }
 
@@ -82,7 +82,7 @@ export class PeerLevels {
   peerUp(peer: NodeId): void {
     this.peerDown(peer)
     this.#peers.set(peer, { facts: undefined })
-    void this.#ask(peer)
+    void this.#fetchBuild(peer)
   }
 
   peerDown(peer: NodeId): void {
@@ -94,21 +94,21 @@ export class PeerLevels {
     for (const peer of [...this.#peers.keys()]) this.peerDown(peer)
   }
 
-  async #ask(peer: NodeId): Promise<void> {
+  async #fetchBuild(peer: NodeId): Promise<void> {
     const asked = this.#peers.get(peer)
     if (asked === undefined) return
     const { calls, clock } = this.#options
     try {
-      const { min, max, version, knownForMs, lastCall } = await BUILD_RPC.call(calls, peer, null, ANSWER_MS_MAX)
+      const { min, max, version, knownForMs, lastCall } = await BUILD_RPC.call(calls, peer, null, RPC_TIMEOUT_MS)
       const knownSinceMs = clock.monotonicMs() - knownForMs
       asked.facts = { levels: { min, max }, version, knownSinceMs, lastCall }
     } catch (error) {
-      if (isNoMethod(error, BUILD_RPC.id)) {
+      if (isUnsupportedRpcError(error, BUILD_RPC.id)) {
         asked.facts = { ...WITHOUT_LEVELS, knownSinceMs: clock.monotonicMs() }
       }
       // Any other failure says nothing about the build, so retry.
       else if (this.#peers.get(peer) === asked) {
-        asked.again = this.#options.timers.after(AGAIN_MS, () => void this.#ask(peer))
+        asked.again = this.#options.timers.after(RETRY_MS, () => void this.#fetchBuild(peer))
       }
     }
   }

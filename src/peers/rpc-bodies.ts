@@ -1,9 +1,9 @@
 // The encodings of an RPC's request and response. A new RPC uses `structBody` or `jsonBody`, to which a later build can add fields.
 
 import { json } from '../protocol/json.ts'
-import { decodeVersioned, encodeVersioned, join, versioned } from '../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, concatChunks, versioned } from '../protocol/message.ts'
 import { Reader } from '../protocol/reader.ts'
-import type { Field, Out, struct } from '../protocol/schema.ts'
+import type { Field, DecodedValue, struct } from '../protocol/schema.ts'
 import { Writer } from '../protocol/writer.ts'
 
 /** The body of a response is decoded with its request as `context`. */
@@ -13,7 +13,7 @@ export interface RpcBody<Value, Context = void> {
   decode(bytes: Uint8Array, context: Context): Value
 }
 
-type StructOf<F extends readonly Field[]> = Out<ReturnType<typeof struct<F>>>
+type StructOf<F extends readonly Field[]> = DecodedValue<ReturnType<typeof struct<F>>>
 
 /**
  * An int16 version and a struct in Kafka's flexible encoding, whose unknown tagged fields are skipped. `version` is the one that is
@@ -56,7 +56,7 @@ export function binaryBody<Value>(
     encode: (value) => {
       const writer = new Writer(96)
       write(writer, value)
-      return join(writer.finish())
+      return concatChunks(writer.finish())
     },
     decode: (bytes) => read(new Reader(bytes)),
   }

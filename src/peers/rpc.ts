@@ -20,7 +20,7 @@ export class CallError extends Error {
  * Whether the error means that the peer's build lacks the method. Only the error text tells, so that text is part of the protocol and
  * must never change.
  */
-export function isNoMethod(error: unknown, method: number): boolean {
+export function isUnsupportedRpcError(error: unknown, method: number): boolean {
   return error instanceof CallError && error.message === noMethod(method)
 }
 
@@ -51,7 +51,7 @@ interface Pending {
 
 const CLOSING = 'this node is closing'
 /** The most calls from one peer that this node handles concurrently. */
-const IN_WORK_MAX = 256
+const IN_FLIGHT_MAX = 256
 
 export class Rpc implements RpcTransport {
   readonly #timers: Timers
@@ -62,7 +62,7 @@ export class Rpc implements RpcTransport {
   /** The methods for which each peer has sent a malformed body in its current session. */
   readonly #malformed = new Map<NodeId, Set<number>>()
   readonly #pending = new Map<number, Pending>()
-  readonly #inWork = new Map<NodeId, number>()
+  readonly #inFlight = new Map<NodeId, number>()
   /** The number of sessions with each peer that have ended. */
   readonly #sessions = new Map<NodeId, number>()
   #next = 1
@@ -153,29 +153,29 @@ export class Rpc implements RpcTransport {
   }
 
   async #serve(from: NodeId, id: number, method: number, body: Uint8Array): Promise<void> {
-    if (this.#closed) return this.#answer(from, id, 1, text(CLOSING))
-    const inWork = this.#inWork.get(from) ?? 0
+    if (this.#closed) return this.#respond(from, id, 1, text(CLOSING))
+    const inWork = this.#inFlight.get(from) ?? 0
     const kinds = this.#handlers.get(method)
-    if (kinds === undefined) return this.#answer(from, id, 1, text(noMethod(method)))
+    if (kinds === undefined) return this.#respond(from, id, 1, text(noMethod(method)))
     const handler = kinds.get(undefined) ?? kinds.get(body[0])
-    if (handler === undefined) return this.#answer(from, id, 1, text(`the kind of RPC ${body[0]} is unknown`))
-    if (inWork >= IN_WORK_MAX) return this.#answer(from, id, 1, text('too many calls in work'))
-    this.#inWork.set(from, inWork + 1)
+    if (handler === undefined) return this.#respond(from, id, 1, text(`the kind of RPC ${body[0]} is unknown`))
+    if (inWork >= IN_FLIGHT_MAX) return this.#respond(from, id, 1, text('too many calls in work'))
+    this.#inFlight.set(from, inWork + 1)
     const session = this.#sessionOf(from)
     const answer = (status: number, result: Uint8Array): void => {
-      if (this.#sessionOf(from) === session) this.#answer(from, id, status, result)
+      if (this.#sessionOf(from) === session) this.#respond(from, id, status, result)
     }
     try {
       answer(0, await handler(from, body))
     } catch (error) {
       answer(1, text(error instanceof Error ? error.message : String(error)))
     } finally {
-      this.#inWork.set(from, (this.#inWork.get(from) ?? 1) - 1)
+      this.#inFlight.set(from, (this.#inFlight.get(from) ?? 1) - 1)
     }
   }
 
   /** Sends a response. If that fails, the caller notices through the lost connection or its timeout. */
-  #answer(to: NodeId, id: number, status: number, body: Uint8Array): void {
+  #respond(to: NodeId, id: number, status: number, body: Uint8Array): void {
     const writer = new Writer(16)
     writer.int8(FrameKind.ANSWER)
     writer.uint32(id)

@@ -90,7 +90,7 @@ test('the node signalled first stops first, and the lower id wins if neither kno
   )
   assert.equal(nodes.order(2).goesFirst(one), false)
   assert.deepEqual(
-    [one, three].map((id) => nodes.order(2).isTold(id)),
+    [one, three].map((id) => nodes.order(2).isStopRequested(id)),
     [true, true],
   )
 })
@@ -99,7 +99,7 @@ test('a node that has decided to leave always goes first', async () => {
   const nodes = new Nodes(2)
   nodes.order(2).leave()
   await nodes.told(1)
-  assert.deepEqual([nodes.order(1).goesFirst(two), nodes.order(1).isTold(two)], [true, true])
+  assert.deepEqual([nodes.order(1).goesFirst(two), nodes.order(1).isStopRequested(two)], [true, true])
 })
 
 test('a node that has not responded is treated as stopping, unless it is an older build without the RPC', async () => {
@@ -136,9 +136,9 @@ test("a process's report stays valid until a new process runs on that node", asy
   await nodes.told(2)
   await nodes.told(1)
   nodes.down.add(two)
-  assert.equal(nodes.order(1).isTold(two), true)
+  assert.equal(nodes.order(1).isStopRequested(two), true)
   nodes.boot(two)
-  assert.deepEqual([nodes.order(1).isTold(two), nodes.order(1).goesFirst(two)], [false, true])
+  assert.deepEqual([nodes.order(1).isStopRequested(two), nodes.order(1).goesFirst(two)], [false, true])
   await nodes.told(1)
   assert.equal(nodes.order(1).goesFirst(two), false)
   // Node 2 has seen node 1's turn, so it takes a later one.
@@ -207,7 +207,7 @@ test('the wire format of the STOPPING RPC is stable', async () => {
   })
   const answer = await handler!(two, Buffer.from('0000' + '0000000000000007' + '01' + '00', 'hex'))
   assert.equal(Buffer.from(answer).toString('hex'), '0000' + '0000000000000000' + '00' + reaches)
-  assert.equal(order.isTold(two), true)
+  assert.equal(order.isStopRequested(two), true)
   order.begin()
   await order.exchange()
   order.leave()

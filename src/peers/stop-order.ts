@@ -10,7 +10,7 @@ import { defineRpc, type PeerBuild, type RpcRequestOf } from './define-rpc.ts'
 import { structBody } from './rpc-bodies.ts'
 import type { RpcTransport } from './rpc.ts'
 
-const ANSWER_MS_MAX = 1_000
+const RPC_TIMEOUT_MS = 1_000
 
 const stopBody = structBody(
   'Stopping',
@@ -48,7 +48,7 @@ const TURNS_PER_ROUND = 2 ** 28
  * Returns one turn for all shards of a machine, later than each shard's own. It differs from other machines' turns, because ties are
  * broken by node id, which could make two machines each wait for a shard of the other.
  */
-export function machineTurn(turns: readonly number[], machine: number): number {
+export function machineStopTurn(turns: readonly number[], machine: number): number {
   const round = Math.floor(Math.max(...turns) / TURNS_PER_ROUND) + 1
   return round * TURNS_PER_ROUND + ((machine * TURNS_PER_MACHINE) % TURNS_PER_ROUND)
 }
@@ -59,12 +59,12 @@ export class StopOrder {
   /** The highest turn that this node has seen. */
   #latest = 0
   /** The latest message from each peer. It is kept after the process exits, until a new one runs on that node. */
-  readonly #said = new Map<NodeId, Stopping & { readonly bootId: string }>()
+  readonly #peerStates = new Map<NodeId, Stopping & { readonly bootId: string }>()
 
   constructor(options: StopOrderOptions) {
     this.#options = options
     STOPPING_RPC.serve(options.calls, (request, from) => {
-      this.#heard(from, request)
+      this.#recordPeerState(from, request)
       return this.#message()
     })
   }
@@ -89,34 +89,34 @@ export class StopOrder {
   async exchange(): Promise<void> {
     const { peers, calls, isUp } = this.#options
     const ask = async (peer: NodeId): Promise<void> => {
-      const response = await STOPPING_RPC.tryCall(calls, peer, this.#message(), ANSWER_MS_MAX)
-      if (response !== undefined) this.#heard(peer, response)
+      const response = await STOPPING_RPC.tryCall(calls, peer, this.#message(), RPC_TIMEOUT_MS)
+      if (response !== undefined) this.#recordPeerState(peer, response)
     }
     await Promise.all(
       peers()
-        .filter((peer) => isUp(peer) && this.#knows(peer) === true)
+        .filter((peer) => isUp(peer) && this.#supportsRpc(peer) === true)
         .map(ask),
     )
   }
 
   /** Whether the peer's process, which may have gone since, was told to stop. */
-  isTold(peer: NodeId): boolean {
-    const said = this.#said.get(peer)
+  isStopRequested(peer: NodeId): boolean {
+    const said = this.#peerStates.get(peer)
     return said !== undefined && (said.turn > 0 || said.leaves)
   }
 
   /** Whether `peer` has reported that it reaches `other`. Undefined if its current process has not reported, as older builds never do. */
   reaches(peer: NodeId, other: NodeId): boolean | undefined {
-    const said = this.#said.get(peer)
+    const said = this.#peerStates.get(peer)
     if (said === undefined || said.bootId !== this.#options.bootIdOf(peer)) return undefined
     return said.reaches.includes(other)
   }
 
   /** Whether this node must not rely on a live peer, because that peer stops first or has not yet reported whether it does. */
   goesFirst(peer: NodeId): boolean {
-    const knows = this.#knows(peer)
+    const knows = this.#supportsRpc(peer)
     if (knows === false) return false
-    const said = this.#said.get(peer)
+    const said = this.#peerStates.get(peer)
     if (knows === undefined || said?.bootId !== this.#options.bootIdOf(peer)) return true
     if (said === undefined || said.leaves) return true
     if (said.turn === 0) return false
@@ -126,10 +126,10 @@ export class StopOrder {
 
   /** Discards the peer's last message if a new process is running there. */
   peerUp(peer: NodeId): void {
-    if (this.#said.get(peer)?.bootId !== this.#options.bootIdOf(peer)) this.#said.delete(peer)
+    if (this.#peerStates.get(peer)?.bootId !== this.#options.bootIdOf(peer)) this.#peerStates.delete(peer)
   }
 
-  #knows(peer: NodeId): boolean | undefined {
+  #supportsRpc(peer: NodeId): boolean | undefined {
     const build = this.#options.buildOf(peer)
     return build && STOPPING_RPC.isSupportedBy(build)
   }
@@ -139,10 +139,10 @@ export class StopOrder {
     return { ...this.#own, reaches: peers().filter(isUp) }
   }
 
-  #heard(from: NodeId, value: Stopping): void {
+  #recordPeerState(from: NodeId, value: Stopping): void {
     const bootId = this.#options.bootIdOf(from)
     if (bootId === undefined) return
     this.#latest = Math.max(this.#latest, value.turn)
-    this.#said.set(from, { ...value, bootId })
+    this.#peerStates.set(from, { ...value, bootId })
   }
 }

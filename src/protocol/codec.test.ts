@@ -6,7 +6,7 @@ import { EncodeError, ProtocolError } from './errors.ts'
 import {
   decodeVersioned,
   encodeVersioned,
-  join,
+  concatChunks,
   MessageFormat,
   peekVersion,
   versioned,
@@ -17,16 +17,16 @@ import { consumerProtocolSubscription } from './persisted/consumer-protocol.ts'
 import { offsetCommitKey } from './persisted/offset-commit.ts'
 import { array, bytes, field, int32, int64, nullable, string, struct } from './schema.ts'
 import { MESSAGES, versionsOf } from './testing/catalogue.ts'
-import { generate } from './testing/generate.ts'
-import { seeded } from './testing/random.ts'
+import { generateRandomMessage } from './testing/generate.ts'
+import { mulberry32 } from './testing/random.ts'
 
 test('every message round-trips in every version', () => {
   const size = { arrayMin: 0, arrayMax: 4, bytesMax: 40, long: true }
   for (const message of MESSAGES) {
     for (const version of versionsOf(message)) {
       for (let seed = 0; seed < 8; seed++) {
-        const value = generate(message, version, seeded(seed), size)
-        const read = message.decode(join(message.encode(value, version)), version)
+        const value = generateRandomMessage(message, version, mulberry32(seed), size)
+        const read = message.decode(concatChunks(message.encode(value, version)), version)
         assert.deepEqual(read, value, `${message.name} v${version}, seed ${seed}`)
       }
     }

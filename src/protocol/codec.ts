@@ -2,18 +2,18 @@
 // version has; reading and writing then only follow the list of its fields.
 
 import { assert } from '../base/assert.ts'
-import { defaultOf, sameValue } from './defaults.ts'
-import { fieldWalk, type Values, type WalkedField } from './field-walks.ts'
+import { fieldDefaultOf, sameValue } from './defaults.ts'
+import { compileStructFields, type StructValues, type StructLayoutField } from './field-walks.ts'
 import {
   bytesCodec,
   checkLength,
-  refuseNull,
-  SCALARS,
+  checkNullAllowed,
+  SCALAR_CODECS,
   stringCodec,
   writeLength,
   type ValueCodec,
   type Nullability,
-  type Version,
+  type MessageVersion,
 } from './plain-codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Field, FieldOptions, StructNode, TypeNode } from './schema.ts'
@@ -23,7 +23,7 @@ export function compileStruct(node: StructNode, version: number, flexible: boole
   return structCodec(node, { number: version, flexible }, { nullable: false })
 }
 
-function compile(node: TypeNode, version: Version, options: Nullability): ValueCodec {
+function compile(node: TypeNode, version: MessageVersion, options: Nullability): ValueCodec {
   switch (node.kind) {
     case 'nullable':
       return compile(node.inner, version, options)
@@ -37,11 +37,11 @@ function compile(node: TypeNode, version: Version, options: Nullability): ValueC
     case 'records':
       return bytesCodec(version, options)
     default:
-      return SCALARS[node.kind]
+      return SCALAR_CODECS[node.kind]
   }
 }
 
-function arrayCodec(element: ValueCodec, { flexible }: Version, options: Nullability): ValueCodec {
+function arrayCodec(element: ValueCodec, { flexible }: MessageVersion, options: Nullability): ValueCodec {
   const elementBytesMin = Math.max(1, element.bytesMin)
   return {
     bytesMin: flexible ? 1 : 4,
@@ -57,7 +57,7 @@ function arrayCodec(element: ValueCodec, { flexible }: Version, options: Nullabi
     },
     encode(writer, value) {
       if (value === null) {
-        refuseNull(writer, options)
+        checkNullAllowed(writer, options)
         return writeLength(writer, -1, flexible)
       }
       if (!Array.isArray(value)) return writer.fail(`${String(value)} is not an array`)
@@ -67,7 +67,7 @@ function arrayCodec(element: ValueCodec, { flexible }: Version, options: Nullabi
   }
 }
 
-interface CompiledField extends WalkedField {
+interface CompiledField extends StructLayoutField {
   readonly default: unknown
 }
 
@@ -80,11 +80,11 @@ function within(version: number, since: number | undefined, until: number | unde
   return version >= (since ?? 0) && version <= (until ?? Infinity)
 }
 
-function compileField(field: Field, version: Version): CompiledField {
+function compileField(field: Field, version: MessageVersion): CompiledField {
   const { nullableSince, nullableUntil } = field.options
   const nullable = field.type.kind === 'nullable' && within(version.number, nullableSince, nullableUntil)
   const codec = compile(field.type, version, { nullable })
-  const standard = defaultOf(field)
+  const standard = fieldDefaultOf(field)
   return { name: field.name, codec, default: standard, fallback: isOmittable(field.options) ? standard : undefined }
 }
 
@@ -93,14 +93,14 @@ function isOmittable({ default: standard, since, until, tag }: FieldOptions): bo
   return [standard, since, until, tag].some((option) => option !== undefined)
 }
 
-function structCodec(node: StructNode, version: Version, options: Nullability): ValueCodec {
+function structCodec(node: StructNode, version: MessageVersion, options: Nullability): ValueCodec {
   const plain: CompiledField[] = []
   const tagged: TaggedField[] = []
   /** Fields that this version lacks and whose values must not be dropped. */
   const absent: Field[] = []
-  const defaults: Values = {}
+  const defaults: StructValues = {}
   for (const field of node.fields) {
-    defaults[field.name] = defaultOf(field)
+    defaults[field.name] = fieldDefaultOf(field)
     const { since, until, tag, taggedSince, ignorable, writesNull = false } = field.options
     if (!within(version.number, since, until)) {
       if (ignorable !== true) absent.push(field)
@@ -118,7 +118,7 @@ function structCodec(node: StructNode, version: Version, options: Nullability): 
   for (const field of plain) bytesMin += field.codec.bytesMin
 
   const isAlwaysTagged = tagged.some(({ writesNull }) => writesNull)
-  const walk = fieldWalk({
+  const walk = compileStructFields({
     fields: plain,
     defaults,
     flexible: version.flexible,
@@ -167,7 +167,7 @@ function withZeroForNull(codec: ValueCodec): ValueCodec {
 }
 
 /** Decodes tagged fields (KIP-482). Tags must ascend, and unknown tags are skipped. */
-function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Values, count: number): void {
+function decodeTagged(reader: Reader, known: readonly TaggedField[], value: StructValues, count: number): void {
   if (count * 2 > reader.remaining) reader.fail(`${count} tagged fields`)
   let previous = -1
   for (let i = 0; i < count; i++) {
@@ -187,7 +187,7 @@ function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Valu
   }
 }
 
-function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Values): void {
+function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: StructValues): void {
   const isPresent = ({ name, default: standard, writesNull }: TaggedField): boolean => {
     const given = value[name]
     return writesNull || (given !== undefined && !sameValue(given, standard))
@@ -204,7 +204,7 @@ function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Val
   }
 }
 
-function refuseAbsent(writer: Writer, field: Field, given: unknown, defaults: Values): void {
+function refuseAbsent(writer: Writer, field: Field, given: unknown, defaults: StructValues): void {
   if (given === undefined || sameValue(given, defaults[field.name])) return
   writer.field = field.name
   writer.fail('the field is set, but this API version does not have it')

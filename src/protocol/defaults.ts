@@ -5,7 +5,7 @@ import { ZERO_UUID, type FieldOptions, type TypeNode } from './schema.ts'
 type Values = Record<string, unknown>
 
 /** Returns the value of an omitted field. Defaults are shared, so arrays and structs are frozen. */
-export function defaultOf(field: { readonly type: TypeNode; readonly options: FieldOptions }): unknown {
+export function fieldDefaultOf(field: { readonly type: TypeNode; readonly options: FieldOptions }): unknown {
   if (field.options.default !== undefined) return field.options.default
   return zeroOf(field.type)
 }
@@ -18,7 +18,7 @@ function zeroOf(node: TypeNode): unknown {
       return Object.freeze([])
     case 'struct': {
       const value: Values = {}
-      for (const field of node.fields) value[field.name] = defaultOf(field)
+      for (const field of node.fields) value[field.name] = fieldDefaultOf(field)
       return Object.freeze(value)
     }
     case 'bool':

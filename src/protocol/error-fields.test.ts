@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from './apis.ts'
 import { ErrorCode } from './error-codes.ts'
-import { errorFinder } from './error-fields.ts'
+import { compileErrorCodeFinder } from './error-fields.ts'
 
 function codesIn(api: keyof typeof APIS, response: unknown): number[] {
   const codes: number[] = []
-  errorFinder(APIS[api].response.node)(response, (code) => codes.push(code))
+  compileErrorCodeFinder(APIS[api].response.node)(response, (code) => codes.push(code))
   return codes
 }
 

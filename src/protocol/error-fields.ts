@@ -4,17 +4,17 @@
 import type { StructNode, TypeNode } from './schema.ts'
 
 /** Calls `tell` with every error code in the response other than 0 (NONE). */
-export type ErrorFinder = (response: unknown, tell: (code: number) => void) => void
+export type ErrorCodeFinder = (response: unknown, tell: (code: number) => void) => void
 
 /** AddPartitionsToTxn names the field `partitionErrorCode`. */
 const ERROR_FIELDS: readonly string[] = ['errorCode', 'partitionErrorCode']
 
-export function errorFinder(node: StructNode): ErrorFinder {
+export function compileErrorCodeFinder(node: StructNode): ErrorCodeFinder {
   return finderOf(node) ?? (() => {})
 }
 
 /** Returns undefined if the type contains no error code field. */
-function finderOf(node: TypeNode): ErrorFinder | undefined {
+function finderOf(node: TypeNode): ErrorCodeFinder | undefined {
   switch (node.kind) {
     case 'struct':
       return inStruct(node)
@@ -29,7 +29,7 @@ function finderOf(node: TypeNode): ErrorFinder | undefined {
   }
 }
 
-function inArray(find: ErrorFinder | undefined): ErrorFinder | undefined {
+function inArray(find: ErrorCodeFinder | undefined): ErrorCodeFinder | undefined {
   if (find === undefined) return undefined
   return (array, tell) => {
     const values = array as readonly unknown[]
@@ -37,7 +37,7 @@ function inArray(find: ErrorFinder | undefined): ErrorFinder | undefined {
   }
 }
 
-function inStruct({ fields }: StructNode): ErrorFinder | undefined {
+function inStruct({ fields }: StructNode): ErrorCodeFinder | undefined {
   const ownName = fields.find(({ name }) => ERROR_FIELDS.includes(name))?.name
   const parts = fields.flatMap(({ name, type }) => {
     const find = finderOf(type)

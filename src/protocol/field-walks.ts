@@ -7,9 +7,9 @@ import type { ValueCodec } from './plain-codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-export type Values = Record<string, unknown>
+export type StructValues = Record<string, unknown>
 
-export interface WalkedField {
+export interface StructLayoutField {
   readonly name: string
   readonly codec: ValueCodec
   /** The value to write if the field is omitted. Undefined if the field is required. */
@@ -18,22 +18,22 @@ export interface WalkedField {
 
 export interface StructLayout {
   /** The untagged fields of this version. */
-  readonly fields: readonly WalkedField[]
+  readonly fields: readonly StructLayoutField[]
   /** The defaults of all fields. A decoded value has these keys in this order, so all values of a type share one V8 shape. */
-  readonly defaults: Values
+  readonly defaults: StructValues
   /** True for a flexible version, in which the tagged fields follow the regular ones. */
   readonly flexible: boolean
   /** The names of rarely set fields: tagged ones and those that this version lacks. Undefined if `writeRest` must always run. */
   readonly rare: readonly string[] | undefined
   /** Called if the count of tagged fields is not 0. */
-  readonly readTagged: (reader: Reader, value: Values, count: number) => void
+  readonly readTagged: (reader: Reader, value: StructValues, count: number) => void
   /** Writes the tagged fields with their count, and rejects a field that this version lacks. */
-  readonly writeRest: (writer: Writer, value: Values) => void
+  readonly writeRest: (writer: Writer, value: StructValues) => void
 }
 
-export type FieldWalk = Pick<ValueCodec, 'decode' | 'encode'>
+export type StructFieldsCodec = Pick<ValueCodec, 'decode' | 'encode'>
 
-export function fieldWalk(layout: StructLayout): FieldWalk {
+export function compileStructFields(layout: StructLayout): StructFieldsCodec {
   try {
     return generatedWalk(layout)
   } catch (error) {
@@ -42,12 +42,12 @@ export function fieldWalk(layout: StructLayout): FieldWalk {
   }
 }
 
-function asStruct(writer: Writer, value: unknown): Values {
+function asStruct(writer: Writer, value: unknown): StructValues {
   if (typeof value !== 'object' || value === null) writer.fail(`${String(value)} is not a struct`)
-  return value as Values
+  return value as StructValues
 }
 
-function loopingWalk({ fields, defaults, flexible, readTagged, writeRest }: StructLayout): FieldWalk {
+function loopingWalk({ fields, defaults, flexible, readTagged, writeRest }: StructLayout): StructFieldsCodec {
   return {
     decode(reader) {
       const value = { ...defaults }
@@ -70,7 +70,7 @@ function loopingWalk({ fields, defaults, flexible, readTagged, writeRest }: Stru
   }
 }
 
-function generatedWalk(layout: StructLayout): FieldWalk {
+function generatedWalk(layout: StructLayout): StructFieldsCodec {
   const { fields, defaults, flexible, rare } = layout
   const each = (line: (name: string, i: number, codec: ValueCodec) => string): string =>
     fields.map(({ name, codec }, i) => line(JSON.stringify(name), i, codec)).join('\n')
@@ -110,5 +110,5 @@ function generatedWalk(layout: StructLayout): FieldWalk {
     };`
   // oxlint-disable-next-line no-implied-eval -- the head of this file says why, and what the text is made of
   const generate = new Function('layout', 'asStruct', 'sameValue', text)
-  return generate(layout, asStruct, sameValue) as FieldWalk
+  return generate(layout, asStruct, sameValue) as StructFieldsCodec
 }

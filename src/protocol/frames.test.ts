@@ -55,17 +55,17 @@ test("a large frame's buffer stays small at first, and gets its full size once m
   const head = Buffer.alloc(4)
   head.writeInt32BE(announced)
   splitter.push(head)
-  assert.ok(splitter.roomBytes <= 20_480, `${splitter.roomBytes} bytes for nothing`)
+  assert.ok(splitter.allocatedBytes <= 20_480, `${splitter.allocatedBytes} bytes for nothing`)
   const chunk = new Uint8Array(65_536)
   const rooms: number[] = []
   while (splitter.bufferedBytes < 2_000_000) {
     splitter.push(chunk)
-    rooms.push(splitter.roomBytes)
-    if (splitter.bufferedBytes <= 98_304) assert.ok(splitter.roomBytes <= 98_304)
+    rooms.push(splitter.allocatedBytes)
+    if (splitter.bufferedBytes <= 98_304) assert.ok(splitter.allocatedBytes <= 98_304)
   }
   // Received bytes are copied only a few times, and never once there are many.
   assert.ok(new Set(rooms).size <= 4, `room was ${[...new Set(rooms)].join(', ')}`)
-  assert.equal(splitter.roomBytes, announced)
+  assert.equal(splitter.allocatedBytes, announced)
 })
 
 test('an ended stream frees the buffer of its incomplete frame immediately', () => {
@@ -83,11 +83,11 @@ test('the first bytes of an incomplete frame can be inspected', () => {
   const splitter = new FrameSplitter({ frameBytesMax: 100 })
   const stream = framed(new Uint8Array([1, 2, 3, 4, 5, 6]))
   splitter.push(stream.subarray(0, 7))
-  assert.equal(splitter.begun(4), undefined)
+  assert.equal(splitter.receivedPrefix(4), undefined)
   splitter.push(stream.subarray(7, 8))
-  assert.deepEqual([...(splitter.begun(4) ?? [])], [1, 2, 3, 4])
+  assert.deepEqual([...(splitter.receivedPrefix(4) ?? [])], [1, 2, 3, 4])
   splitter.push(stream.subarray(8))
-  assert.equal(splitter.begun(4), undefined, 'it is whole and was given out')
+  assert.equal(splitter.receivedPrefix(4), undefined, 'it is whole and was given out')
 })
 
 test('a large frame grows with what has arrived', () => {
@@ -109,7 +109,7 @@ test('bytes received into a lent buffer yield the same frames, even when the buf
   const out: Uint8Array[] = []
   let lentBytes = 0
   for (let at = 0; at < stream.length;) {
-    const room = splitter.lendRoom(100)
+    const room = splitter.lendFrameBuffer(100)
     const target = (room ?? new Uint8Array(1000)).subarray(0, 70_000)
     const bytes = stream.copy(target, 0, at)
     out.push(...splitter.push(target.subarray(0, bytes)))
@@ -123,8 +123,8 @@ test('bytes received into a lent buffer yield the same frames, even when the buf
 test('a lent buffer is not freed, because the OS may still write to it', () => {
   const splitter = new FrameSplitter({ frameBytesMax: 1000 })
   splitter.push(framed(new Uint8Array(1000)).subarray(0, 104))
-  assert.equal(splitter.lendRoom(901), undefined)
-  const room = splitter.lendRoom(900)
+  assert.equal(splitter.lendFrameBuffer(901), undefined)
+  const room = splitter.lendFrameBuffer(900)
   splitter.discard()
   assert.equal(room?.length, 900)
 })

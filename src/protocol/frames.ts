@@ -12,11 +12,11 @@ import { ProtocolError } from './errors.ts'
 const SIZE_BYTES = 4
 const KIB = 1024
 /** The initial buffer size for a frame that needs it, enough for a full batch from Kafka's producer. */
-const FIRST_ROOM = 20 * KIB
+const INITIAL_BUFFER_BYTES = 20 * KIB
 /** The buffer doubles until this many bytes have arrived. */
-const FEW_BYTES_MAX = 96 * KIB
+const DOUBLING_BYTES_MAX = 96 * KIB
 /** After the doubling phase, the buffer grows to this size. Once more has arrived, it grows to the full frame size. */
-const MANY_BYTES_MIN = 1024 * KIB
+const LARGE_BUFFER_BYTES = 1024 * KIB
 
 export class FrameSplitter {
   readonly #frameBytesMax: number
@@ -41,7 +41,7 @@ export class FrameSplitter {
   }
 
   /** The size of the buffer allocated for the incomplete frame. */
-  get roomBytes(): number {
+  get allocatedBytes(): number {
     return this.#frame?.length ?? 0
   }
 
@@ -51,7 +51,7 @@ export class FrameSplitter {
   }
 
   /** Returns the received prefix of the incomplete frame, or undefined if it is shorter than `bytesMin`. Valid until the next `push`. */
-  begun(bytesMin: number): Uint8Array | undefined {
+  receivedPrefix(bytesMin: number): Uint8Array | undefined {
     if (this.#frame === undefined || this.#frameFilled < bytesMin) return undefined
     return this.#frame.subarray(0, this.#frameFilled)
   }
@@ -60,8 +60,8 @@ export class FrameSplitter {
    * Lends out the free part of the frame's buffer, so that `push` need not copy bytes received into it. Returns undefined if fewer
    * than `bytesMin` bytes are free.
    */
-  lendRoom(bytesMin: number): Uint8Array | undefined {
-    if (this.roomBytes - this.#frameFilled < bytesMin) return undefined
+  lendFrameBuffer(bytesMin: number): Uint8Array | undefined {
+    if (this.allocatedBytes - this.#frameFilled < bytesMin) return undefined
     this.#isLent = true
     return this.#frame?.subarray(this.#frameFilled)
   }
@@ -98,7 +98,7 @@ export class FrameSplitter {
       } else {
         this.#frameSize = size
         this.#frameFilled = 0
-        this.#frame = room(Math.min(size, Math.max(FIRST_ROOM, chunk.length - at)))
+        this.#frame = room(Math.min(size, Math.max(INITIAL_BUFFER_BYTES, chunk.length - at)))
       }
     }
     return frames
@@ -132,7 +132,7 @@ export class FrameSplitter {
   #grown(needed: number): Uint8Array {
     const frame = this.#frame!
     if (needed <= frame.length) return frame
-    const larger = room(Math.min(this.#frameSize, roomFor(needed, frame.length)))
+    const larger = room(Math.min(this.#frameSize, bufferSizeFor(needed, frame.length)))
     larger.set(frame.subarray(0, this.#frameFilled))
     this.#frame = larger
     return larger
@@ -144,7 +144,7 @@ function room(bytes: number): Uint8Array<ArrayBuffer> {
   return Buffer.allocUnsafeSlow(bytes)
 }
 
-function roomFor(needed: number, room: number): number {
-  if (needed <= FEW_BYTES_MAX) return Math.max(needed, room * 2)
-  return needed <= MANY_BYTES_MIN ? MANY_BYTES_MIN : Infinity
+function bufferSizeFor(needed: number, room: number): number {
+  if (needed <= DOUBLING_BYTES_MAX) return Math.max(needed, room * 2)
+  return needed <= LARGE_BUFFER_BYTES ? LARGE_BUFFER_BYTES : Infinity
 }

@@ -7,11 +7,11 @@ import { test } from 'node:test'
 import { MissingBytes, ProtocolError } from './errors.ts'
 import { FrameSplitter } from './frames.ts'
 import { decodeRequestHeader, encodeRequestHeader } from './headers.ts'
-import { join } from './message.ts'
+import { concatChunks } from './message.ts'
 import { MESSAGES, versionsOf } from './testing/catalogue.ts'
 import { readFixtures } from './testing/fixtures.ts'
-import { generate } from './testing/generate.ts'
-import { below, pick, seeded, type Random } from './testing/random.ts'
+import { generateRandomMessage } from './testing/generate.ts'
+import { randomIntBelow, pick, mulberry32, type Random } from './testing/random.ts'
 import { Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
@@ -34,36 +34,36 @@ function overwrite(bytes: Buffer, at: number, hex: string): Buffer {
 const MUTATIONS: readonly [Mutation, ...Mutation[]] = [
   function flipBit(bytes, random) {
     const copy = Buffer.from(bytes)
-    const at = below(random, copy.length)
-    copy[at] = copy[at]! ^ (1 << below(random, 8))
+    const at = randomIntBelow(random, copy.length)
+    copy[at] = copy[at]! ^ (1 << randomIntBelow(random, 8))
     return copy
   },
   function truncate(bytes, random) {
-    return bytes.subarray(0, below(random, bytes.length))
+    return bytes.subarray(0, randomIntBelow(random, bytes.length))
   },
   function inflateLength(bytes, random) {
-    return overwrite(bytes, below(random, bytes.length), pick(random, LENGTHS))
+    return overwrite(bytes, randomIntBelow(random, bytes.length), pick(random, LENGTHS))
   },
   function inflateVarint(bytes, random) {
-    return overwrite(bytes, below(random, bytes.length), pick(random, VARINTS))
+    return overwrite(bytes, randomIntBelow(random, bytes.length), pick(random, VARINTS))
   },
   function insert(bytes, random) {
-    const at = below(random, bytes.length + 1)
+    const at = randomIntBelow(random, bytes.length + 1)
     const extra = Buffer.from(pick(random, [...LENGTHS, ...VARINTS]), 'hex')
     return Buffer.concat([bytes.subarray(0, at), extra, bytes.subarray(at)])
   },
   function remove(bytes, random) {
-    const at = below(random, bytes.length)
-    return Buffer.concat([bytes.subarray(0, at), bytes.subarray(at + 1 + below(random, 4))])
+    const at = randomIntBelow(random, bytes.length)
+    return Buffer.concat([bytes.subarray(0, at), bytes.subarray(at + 1 + randomIntBelow(random, 4))])
   },
   function noise(bytes, random) {
-    return Buffer.from(Array.from({ length: bytes.length }, () => below(random, 256)))
+    return Buffer.from(Array.from({ length: bytes.length }, () => randomIntBelow(random, 256)))
   },
 ]
 
 function mutate(bytes: Uint8Array, random: Random): Buffer {
   let mutant = Buffer.from(bytes)
-  for (let i = below(random, 3); i >= 0; i--) {
+  for (let i = randomIntBelow(random, 3); i >= 0; i--) {
     if (mutant.length > 0) mutant = pick(random, MUTATIONS)(mutant, random) as typeof mutant
   }
   return mutant
@@ -93,7 +93,7 @@ test('mutated messages give a value or a protocol error', () => {
   let refused = 0
   for (const message of MESSAGES) {
     readFixtures(message, readText).forEach(({ version, bytes }, index) => {
-      const random = seeded(SEED + index)
+      const random = mulberry32(SEED + index)
       for (let i = 0; i < MUTATIONS_PER_VECTOR; i++) {
         const mutant = mutate(bytes, random)
         const what = `${message.name} v${version} ${mutant.toString('hex')}`
@@ -106,7 +106,7 @@ test('mutated messages give a value or a protocol error', () => {
           accepted++
           assert.ok(countElements(value) <= mutant.length)
           // A decoded value must survive another round trip.
-          const again = join(message.encode(value, version))
+          const again = concatChunks(message.encode(value, version))
           assert.deepEqual(message.decode(again, version), value)
         } catch (error) {
           throw new Error(what, { cause: error })
@@ -121,8 +121,8 @@ test('every proper prefix of a message is rejected, and so is a trailing byte', 
   for (const message of MESSAGES) {
     for (const version of versionsOf(message)) {
       const size = { arrayMin: 1, arrayMax: 2, bytesMax: 5, long: false }
-      const value = generate(message, version, seeded(SEED + version), size)
-      const bytes = join(message.encode(value, version))
+      const value = generateRandomMessage(message, version, mulberry32(SEED + version), size)
+      const bytes = concatChunks(message.encode(value, version))
       for (let length = 0; length < bytes.length; length++) {
         const prefix = bytes.subarray(0, length)
         const what = `${message.name} v${version}: ${length} of ${bytes.length} bytes`
@@ -152,7 +152,7 @@ test('a declared length is rejected before memory is allocated for it', () => {
 })
 
 test('a partly received message is rejected only if the complete one is, and a malformed one always is', () => {
-  const random = seeded(SEED)
+  const random = mulberry32(SEED)
   const outcome = (message: (typeof MESSAGES)[number], version: number, here: Uint8Array, bytes: number) => {
     try {
       message.read(new Reader(here, bytes), version)
@@ -165,7 +165,7 @@ test('a partly received message is rejected only if the complete one is, and a m
   }
   for (const message of MESSAGES) {
     for (const { version, bytes } of readFixtures(message, readText)) {
-      for (let cut = 0; cut <= bytes.length; cut += 1 + below(random, bytes.length >> 3)) {
+      for (let cut = 0; cut <= bytes.length; cut += 1 + randomIntBelow(random, bytes.length >> 3)) {
         const wanted = cut === bytes.length ? 'whole' : 'missing'
         const what = `${message.name} v${version}, ${cut} of ${bytes.length} bytes`
         assert.equal(outcome(message, version, bytes.subarray(0, cut), bytes.length), wanted, what)
@@ -174,7 +174,7 @@ test('a partly received message is rejected only if the complete one is, and a m
         const mutant = mutate(bytes, random)
         const whole = attempt(() => message.decodePrefix(mutant, version)) === undefined ? 'refused' : 'whole'
         assert.equal(outcome(message, version, mutant, mutant.length), whole)
-        const part = mutant.subarray(0, below(random, mutant.length + 1))
+        const part = mutant.subarray(0, randomIntBelow(random, mutant.length + 1))
         if (whole === 'whole') assert.notEqual(outcome(message, version, part, mutant.length), 'refused')
       }
     }
@@ -182,7 +182,7 @@ test('a partly received message is rejected only if the complete one is, and a m
 })
 
 test('mutated headers give a header or a protocol error', () => {
-  const random = seeded(SEED)
+  const random = mulberry32(SEED)
   for (const [apiKey, apiVersion] of [
     [0, 9],
     [3, 8],
@@ -192,7 +192,7 @@ test('mutated headers give a header or a protocol error', () => {
     const writer = new Writer()
     const header = { apiKey, apiVersion, correlationId: 7, clientId: 'client' }
     encodeRequestHeader(writer, header)
-    const bytes = join(writer.finish())
+    const bytes = concatChunks(writer.finish())
     assert.deepEqual(decodeRequestHeader(bytes).header, header)
     for (let i = 0; i < 2000; i++) {
       const mutant = mutate(bytes, random)
@@ -203,10 +203,10 @@ test('mutated headers give a header or a protocol error', () => {
 
 test('random bytes give frames within the size limit or a protocol error', () => {
   for (let seed = 0; seed < 300; seed++) {
-    const random = seeded(SEED + seed)
+    const random = mulberry32(SEED + seed)
     const splitter = new FrameSplitter({ frameBytesMax: 1000 })
     for (let i = 0; i < 20; i++) {
-      const chunk = Buffer.from(Array.from({ length: below(random, 50) }, () => below(random, 4)))
+      const chunk = Buffer.from(Array.from({ length: randomIntBelow(random, 50) }, () => randomIntBelow(random, 4)))
       const frames = attempt(() => splitter.push(chunk))
       if (frames === undefined) break
       for (const frame of frames) assert.ok(frame.length <= 1000)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { join } from './message.ts'
+import { concatChunks } from './message.ts'
 import { MESSAGES, versionsOf } from './testing/catalogue.ts'
 import { readFixtures } from './testing/fixtures.ts'
 
@@ -14,7 +14,7 @@ for (const message of MESSAGES) {
     const vectors = readFixtures(message, readText)
     for (const { version, bytes, value } of vectors) {
       assert.deepEqual(message.decode(bytes, version), value, `read version ${version}`)
-      const written = join(message.encode(value, version))
+      const written = concatChunks(message.encode(value, version))
       assert.equal(hex(written), hex(bytes), `write version ${version}`)
     }
     const covered = new Set(vectors.map((vector) => vector.version))

@@ -22,10 +22,10 @@ export interface RequestFrame {
 }
 
 /** The length of the request prefix that holds the API key and version. */
-export const REQUEST_HEAD_BYTES = 4
+export const API_KEY_AND_VERSION_BYTES = 4
 
-/** Reads the API key and version. `head` must hold at least the first `REQUEST_HEAD_BYTES` of a request. */
-export function decodeRequestHead(head: Uint8Array): Pick<RequestHeader, 'apiKey' | 'apiVersion'> {
+/** Reads the API key and version. `head` must hold at least the first `API_KEY_AND_VERSION_BYTES` of a request. */
+export function decodeApiKeyAndVersion(head: Uint8Array): Pick<RequestHeader, 'apiKey' | 'apiVersion'> {
   const reader = new Reader(head)
   reader.field = 'request header'
   return { apiKey: reader.int16(), apiVersion: reader.int16() }

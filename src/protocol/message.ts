@@ -6,7 +6,7 @@ import { compileStruct } from './codec.ts'
 import { EncodeError, ProtocolError } from './errors.ts'
 import type { ValueCodec } from './plain-codecs.ts'
 import { Reader } from './reader.ts'
-import { struct, type Field, type In, type Out, type StructNode } from './schema.ts'
+import { struct, type Field, type EncodableValue, type DecodedValue, type StructNode } from './schema.ts'
 import { Writer } from './writer.ts'
 
 export interface MessageOptions {
@@ -137,7 +137,14 @@ export function api<const Name extends ApiName, Request extends StructNode, Resp
   readonly versions: readonly [min: number, max: number]
   readonly request: Request
   readonly response: Response
-}): Api<Out<Request>, In<Request>, Out<Response>, In<Response>, (typeof ALL_API_KEYS)[Name]['key'], Name> {
+}): Api<
+  DecodedValue<Request>,
+  EncodableValue<Request>,
+  DecodedValue<Response>,
+  EncodableValue<Response>,
+  (typeof ALL_API_KEYS)[Name]['key'],
+  Name
+> {
   const { name, versions } = definition
   const { key, flexibleSince } = ALL_API_KEYS[name]
   return {
@@ -166,7 +173,7 @@ export type InputOf<M> = M extends MessageFormat<infer _, infer I> ? I : never
 /** A record that carries its version as a leading int16: Kafka's persisted records and the consumer protocol's blobs. */
 export function versioned<const F extends readonly Field[]>(
   options: MessageOptions & { readonly fields: F },
-): MessageFormat<Out<ReturnType<typeof struct<F>>>, In<ReturnType<typeof struct<F>>>> {
+): MessageFormat<DecodedValue<ReturnType<typeof struct<F>>>, EncodableValue<ReturnType<typeof struct<F>>>> {
   return new MessageFormat(options, struct(options.fields))
 }
 
@@ -179,7 +186,7 @@ export function encodeVersioned<Value, Input>(
   const writer = new Writer()
   writer.int16(version)
   message.encodeTo(writer, value, version)
-  return join(writer.finish())
+  return concatChunks(writer.finish())
 }
 
 /**
@@ -204,7 +211,7 @@ export function peekVersion(bytes: Uint8Array): number {
   return new Reader(bytes).int16()
 }
 
-export function join(chunks: readonly Uint8Array[]): Uint8Array {
+export function concatChunks(chunks: readonly Uint8Array[]): Uint8Array {
   const [first] = chunks
   return chunks.length === 1 && first !== undefined ? first : new Uint8Array(Buffer.concat(chunks))
 }

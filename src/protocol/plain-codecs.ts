@@ -15,7 +15,7 @@ export interface ValueCodec {
 }
 
 /** The message version that a codec is compiled for. */
-export interface Version {
+export interface MessageVersion {
   readonly number: number
   /** Whether this version of the message uses compact lengths and tagged fields (KIP-482). */
   readonly flexible: boolean
@@ -42,7 +42,7 @@ function fixed(
   }
 }
 
-export const SCALARS: { readonly [K in FixedKind]: ValueCodec } = {
+export const SCALAR_CODECS: { readonly [K in FixedKind]: ValueCodec } = {
   // Kafka reads any byte but 0 as true.
   bool: {
     bytesMin: 1,
@@ -73,11 +73,11 @@ export function checkLength(reader: Reader, length: number, { nullable }: Nullab
   return false
 }
 
-export function refuseNull(writer: Writer, { nullable }: Nullability): void {
+export function checkNullAllowed(writer: Writer, { nullable }: Nullability): void {
   if (!nullable) writer.fail('null is not allowed')
 }
 
-export function stringCodec({ flexible }: Version, options: Nullability): ValueCodec {
+export function stringCodec({ flexible }: MessageVersion, options: Nullability): ValueCodec {
   return {
     bytesMin: flexible ? 1 : 2,
     decode(reader) {
@@ -86,7 +86,7 @@ export function stringCodec({ flexible }: Version, options: Nullability): ValueC
     },
     encode(writer, value) {
       if (value !== null) return writer.string(value as string, flexible)
-      refuseNull(writer, options)
+      checkNullAllowed(writer, options)
       if (flexible) writer.unsignedVarint(0)
       else writer.int16(-1)
     },
@@ -99,7 +99,7 @@ export function writeLength(writer: Writer, length: number, flexible: boolean): 
 }
 
 /** The codec of both `bytes` and `records`. A list of record batches is encoded as their concatenation. */
-export function bytesCodec({ flexible }: Version, options: Nullability): ValueCodec {
+export function bytesCodec({ flexible }: MessageVersion, options: Nullability): ValueCodec {
   return {
     bytesMin: flexible ? 1 : 4,
     decode(reader) {
@@ -108,7 +108,7 @@ export function bytesCodec({ flexible }: Version, options: Nullability): ValueCo
     },
     encode(writer, value) {
       if (value === null) {
-        refuseNull(writer, options)
+        checkNullAllowed(writer, options)
         return writeLength(writer, -1, flexible)
       }
       if (value instanceof Uint8Array) {

@@ -11,7 +11,7 @@ export const STRING_BYTES_MAX = 0x7fff
  * The limit on the total number of array elements in one message. An element can take one byte on the wire and a hundred in memory,
  * so the frame size alone does not bound the cost of decoding.
  */
-export const ELEMENTS_MAX = 1_000_000
+export const ARRAY_ELEMENTS_MAX = 1_000_000
 
 /**
  * Kafka's `Long.MAX_VALUE` as the number nearest to it (2⁶³). Only fields of type `int64OrMax` may hold it; every other
@@ -26,7 +26,7 @@ export class Reader {
   field = ''
   readonly #bytes: Buffer
   #position = 0
-  #elementsLeft = ELEMENTS_MAX
+  #elementsLeft = ARRAY_ELEMENTS_MAX
   /** Reads stop here: the end of the message, or of the tagged field being read. */
   #end: number
   /** The smaller of `#end` and the number of bytes received. */
@@ -81,7 +81,7 @@ export class Reader {
   claimElements(length: number, elementBytesMin: number): void {
     if (length * elementBytesMin > this.remaining) this.fail(`array of ${length} elements`)
     this.#elementsLeft -= length
-    if (this.#elementsLeft < 0) this.fail(`more than ${ELEMENTS_MAX} array elements`)
+    if (this.#elementsLeft < 0) this.fail(`more than ${ARRAY_ELEMENTS_MAX} array elements`)
   }
 
   /** The rest of the message, not copied. */

@@ -40,13 +40,13 @@ export interface NullableNode {
 
 declare const shape: unique symbol
 /** A phantom type that carries a schema's value types. It is named so that the declarations of exported schemas can refer to it. */
-export interface Shaped<Out, In> {
+export interface PhantomValueTypes<Out, In> {
   readonly [shape]?: readonly [Out, In]
 }
-/** A node that reads values of type `Out` and writes values of type `In`. */
-export type Type<Out, In = Out> = TypeNode & Shaped<Out, In>
-export type Out<T> = T extends { readonly [shape]?: readonly [infer O, unknown] } ? O : never
-export type In<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never
+/** A node that reads values of type `DecodedValue` and writes values of type `EncodableValue`. */
+export type Type<Out, In = Out> = TypeNode & PhantomValueTypes<Out, In>
+export type DecodedValue<T> = T extends { readonly [shape]?: readonly [infer O, unknown] } ? O : never
+export type EncodableValue<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never
 
 export interface FieldOptions<Value = unknown> {
   /** The first version that has the field. Defaults to the first version of the enclosing struct. */
@@ -93,13 +93,15 @@ type Omittable<Options> = Options extends
 
 type Flat<T> = { [K in keyof T]: T[K] }
 type StructOut<F extends readonly Field[]> = {
-  readonly [E in F[number] as E['name']]: Out<E['type']>
+  readonly [E in F[number] as E['name']]: DecodedValue<E['type']>
 }
 type StructIn<F extends readonly Field[]> = Flat<
   {
-    readonly [E in F[number] as Omittable<E['options']> extends true ? never : E['name']]: In<E['type']>
+    readonly [E in F[number] as Omittable<E['options']> extends true ? never : E['name']]: EncodableValue<E['type']>
   } & {
-    readonly [E in F[number] as Omittable<E['options']> extends true ? E['name'] : never]?: In<E['type']> | undefined
+    readonly [E in F[number] as Omittable<E['options']> extends true ? E['name'] : never]?:
+      | EncodableValue<E['type']>
+      | undefined
   }
 >
 
@@ -131,11 +133,11 @@ export const records: Type<Uint8Array, Uint8Array | readonly Uint8Array[]> = { k
 
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
-export function array<T extends TypeNode>(element: T): Type<readonly Out<T>[], readonly In<T>[]> {
+export function array<T extends TypeNode>(element: T): Type<readonly DecodedValue<T>[], readonly EncodableValue<T>[]> {
   return { kind: 'array', element }
 }
 
-export function nullable<T extends TypeNode>(inner: T): Type<Out<T> | null, In<T> | null> {
+export function nullable<T extends TypeNode>(inner: T): Type<DecodedValue<T> | null, EncodableValue<T> | null> {
   return { kind: 'nullable', inner }
 }
 
@@ -146,7 +148,7 @@ export function struct<const F extends readonly Field[]>(fields: F): Type<Struct
 export function field<
   const Name extends string,
   T extends TypeNode,
-  const Options extends FieldOptions<In<T>> = Record<never, never>,
+  const Options extends FieldOptions<EncodableValue<T>> = Record<never, never>,
 >(name: Name, type: T, options?: Options): Field<Name, T, Options>
 export function field(name: string, type: TypeNode, options: FieldOptions = {}): Field {
   return { name, type, options }

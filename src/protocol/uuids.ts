@@ -3,20 +3,20 @@
 // has no other observable effect.
 
 const UUID_TEXT = /^[A-Za-z0-9_-]{22}$/
-const KEPT_MAX = 1024
+const CACHED_UUIDS_MAX = 1024
 
-interface Kept {
+interface CachedUuid {
   readonly text: string
   readonly bytes: Buffer
 }
 
-class Converted {
+class UuidCache {
   /** Indexed by the UUID's last ten bits, which are random. */
-  readonly #byBytes: (Kept | undefined)[] = Array.from({ length: KEPT_MAX })
+  readonly #byBytes: (CachedUuid | undefined)[] = Array.from({ length: CACHED_UUIDS_MAX })
   readonly #byText = new Map<string, Buffer>()
 
   text(bytes: Buffer, at: number): string {
-    const slot = ((bytes[at + 14]! << 8) | bytes[at + 15]!) % KEPT_MAX
+    const slot = ((bytes[at + 14]! << 8) | bytes[at + 15]!) % CACHED_UUIDS_MAX
     const kept = this.#byBytes[slot]
     if (kept !== undefined && isAt(kept.bytes, bytes, at)) return kept.text
     const own = Buffer.from(bytes.subarray(at, at + 16))
@@ -30,22 +30,22 @@ class Converted {
     if (kept !== undefined) return kept
     if (!UUID_TEXT.test(text)) return undefined
     const bytes = Buffer.from(text, 'base64url')
-    if (this.#byText.size === KEPT_MAX) this.#byText.clear()
+    if (this.#byText.size === CACHED_UUIDS_MAX) this.#byText.clear()
     this.#byText.set(text, bytes)
     return bytes
   }
 }
 
-const converted = new Converted()
+const uuidCache = new UuidCache()
 
 /** Returns the text form of the 16-byte UUID at offset `at`. */
 export function uuidText(bytes: Buffer, at: number): string {
-  return converted.text(bytes, at)
+  return uuidCache.text(bytes, at)
 }
 
 /** Returns undefined if the text is not a UUID. The returned buffer is shared and must not be modified. */
 export function uuidBytes(text: string): Buffer | undefined {
-  return converted.bytes(text)
+  return uuidCache.bytes(text)
 }
 
 function isAt(known: Buffer, bytes: Buffer, at: number): boolean {

@@ -46,7 +46,7 @@ export class Writer {
 
   int8(value: number): void {
     this.#check(value, -0x80, 0x7f)
-    const at = this.#room(1)
+    const at = this.#reserve(1)
     this.#buffer[at] = value
   }
 
@@ -62,24 +62,24 @@ export class Writer {
 
   int32(value: number): void {
     this.#check(value, -0x80000000, 0x7fffffff)
-    this.#put32(this.#room(4), value)
+    this.#put32(this.#reserve(4), value)
   }
 
   uint32(value: number): void {
     this.#check(value, 0, 0xffffffff)
-    this.#put32(this.#room(4), value)
+    this.#put32(this.#reserve(4), value)
   }
 
   int64(value: number): void {
     if (!Number.isSafeInteger(value)) this.fail(`${value} is not a safe integer`)
-    const at = this.#room(8)
+    const at = this.#reserve(8)
     this.#put32(at, Math.floor(value / TWO_32))
     this.#put32(at + 4, value >>> 0)
   }
 
   int64OrMax(value: number): void {
     if (value !== INT64_MAX) return this.int64(value)
-    const at = this.#room(8)
+    const at = this.#reserve(8)
     this.#put32(at, 0x7fffffff)
     this.#put32(at + 4, -1)
   }
@@ -87,19 +87,19 @@ export class Writer {
   int64Exact(value: number | bigint): void {
     if (typeof value !== 'bigint') return this.int64(value)
     if (BigInt.asIntN(64, value) !== value) this.fail(`${value} does not fit 64 bits`)
-    const at = this.#room(8)
+    const at = this.#reserve(8)
     this.#buffer.writeBigInt64BE(value, at)
   }
 
   float64(value: number): void {
     if (typeof value !== 'number') this.fail(`${String(value)} is not a number`)
-    const at = this.#room(8)
+    const at = this.#reserve(8)
     this.#buffer.writeDoubleBE(value, at)
   }
 
   unsignedVarint(value: number): void {
     let rest = value
-    const at = this.#room(5)
+    const at = this.#reserve(5)
     let length = 0
     while (rest > 0x7f) {
       this.#buffer[at + length++] = (rest & 0x7f) | 0x80
@@ -112,7 +112,7 @@ export class Writer {
   uuid(value: string): void {
     const bytes = uuidBytes(value)
     if (bytes === undefined) return this.fail(`'${value}' is not a UUID of 22 URL-safe base64 characters`)
-    const at = this.#room(16)
+    const at = this.#reserve(16)
     this.#buffer.set(bytes, at)
   }
 
@@ -124,7 +124,7 @@ export class Writer {
     if (length > STRING_BYTES_MAX) this.fail(`string of ${length} bytes`)
     if (compact) this.unsignedVarint(length + 1)
     else this.#put16(length)
-    const at = this.#room(length)
+    const at = this.#reserve(length)
     this.#buffer.write(value, at, 'utf8')
   }
 
@@ -133,7 +133,7 @@ export class Writer {
     const { length } = value
     const fits = this.#position + length <= this.#buffer.length
     if (length >= (fits ? INLINE_BYTES_MAX : REFERENCE_BYTES_MIN)) return this.reference(value)
-    const at = this.#room(length)
+    const at = this.#reserve(length)
     this.#buffer.set(value, at)
   }
 
@@ -147,7 +147,7 @@ export class Writer {
   /** The fast path for short ASCII strings. On a non-ASCII character, rewinds and returns false. */
   #shortAscii(value: string, compact: boolean): boolean {
     const length = value.length
-    const start = this.#room((compact ? 1 : 2) + length)
+    const start = this.#reserve((compact ? 1 : 2) + length)
     let at = start
     // A short string's length fits in one byte, both as a compact varint and as the low byte of the int16.
     if (!compact) this.#buffer[at++] = 0
@@ -170,7 +170,7 @@ export class Writer {
   }
 
   #put16(value: number): void {
-    const at = this.#room(2)
+    const at = this.#reserve(2)
     this.#buffer[at] = value >> 8
     this.#buffer[at + 1] = value
   }
@@ -184,7 +184,7 @@ export class Writer {
   }
 
   /** Reserves `size` bytes and returns their offset. This may replace `#buffer`, so call it before reading that field. */
-  #room(size: number): number {
+  #reserve(size: number): number {
     if (this.#position + size > this.#buffer.length) {
       this.#seal()
       this.#buffer = Buffer.allocUnsafe(Math.max(size, this.#buffer.length * 2))

@@ -3,37 +3,43 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import { nextEra } from '../base/era.ts'
-import { eventsOfLoss, judgeLoss, lossStateOf, type ReplicaState, type StoredShape } from './accepted-loss.ts'
+import { firstEpochOfNextEra } from '../base/era.ts'
+import {
+  acceptLossEvents,
+  decideDataLoss,
+  lossStateOf,
+  type ReplicaLossState,
+  type StoredLogState,
+} from './accepted-loss.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
-import { crashSeen, ledByFirst } from './testing/scripts.ts'
-import { at, Single, term } from './testing/single.ts'
+import { crashAndNotifyPeers, electFirstNode } from './testing/scripts.ts'
+import { at, SingleReplicaHarness, term } from './testing/single.ts'
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 200)
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 0)
 
-const whole = (end: number): ReplicaState => ({
+const whole = (end: number): ReplicaLossState => ({
   term: term(4),
   suspect: false,
   led: false,
   torso: false,
   end: at(4, end),
 })
-const lost = (end = 0): ReplicaState => ({ ...whole(end), suspect: true })
+const lost = (end = 0): ReplicaLossState => ({ ...whole(end), suspect: true })
 
 /** The stored state of a log that is fully durable. */
-const stored = ({ end }: Pick<Single['raft'], 'end'>, tombstonesRemovedBelow = 0): StoredShape => ({
+const stored = ({ end }: Pick<SingleReplicaHarness['raft'], 'end'>, tombstonesRemovedBelow = 0): StoredLogState => ({
   durable: end,
   tombstonesRemovedBelow: asOffset(tombstonesRemovedBelow),
 })
 
-/** Runs `judgeLoss` on the states of nodes 1, 2, 3 and so on. */
-const judge = (...states: (ReplicaState | undefined)[]) =>
-  judgeLoss(new Map(states.map((state, i) => [asNodeId(i + 1), state])))
+/** Runs `decideDataLoss` on the states of nodes 1, 2, 3 and so on. */
+const judge = (...states: (ReplicaLossState | undefined)[]) =>
+  decideDataLoss(new Map(states.map((state, i) => [asNodeId(i + 1), state])))
 
-/** Returns the nodes that `judgeLoss` chooses to clear. */
-function cleared(...states: (ReplicaState | undefined)[]): readonly number[] {
+/** Returns the nodes that `decideDataLoss` chooses to clear. */
+function cleared(...states: (ReplicaLossState | undefined)[]): readonly number[] {
   const verdict = judge(...states)
   return verdict.kind === 'lost' ? verdict.clear : []
 }
@@ -48,7 +54,7 @@ test('only as many suspects are cleared as a majority needs: the longest logs fi
 })
 
 test('R10: an incomplete log after a reset counts as empty, and is discarded first if it could lead', () => {
-  const [torso, longer] = [new Single({ end: 6 }), new Single({ end: 4 })]
+  const [torso, longer] = [new SingleReplicaHarness({ end: 6 }), new SingleReplicaHarness({ end: 4 })]
   const said = lossStateOf(torso.raft, stored(torso.raft, 7))
   const all = lossStateOf(longer.raft, stored(longer.raft))
   assert.deepEqual(cleared({ ...said, suspect: true }, { ...all, suspect: true }, whole(0)), [2])
@@ -58,9 +64,9 @@ test('R10: an incomplete log after a reset counts as empty, and is discarded fir
 test('loss is accepted in a new era, above all known terms', () => {
   const verdict = judge(whole(9), { ...lost(), term: term(1_000_001) }, lost())
   assert.equal(verdict.kind === 'lost' && verdict.term, 2_000_000)
-  assert.equal(nextEra(term(0)), 1_000_000)
-  assert.equal(nextEra(term(999_999)), 1_000_000)
-  assert.equal(nextEra(term(1_000_000)), 2_000_000)
+  assert.equal(firstEpochOfNextEra(term(0)), 1_000_000)
+  assert.equal(firstEpochOfNextEra(term(999_999)), 1_000_000)
+  assert.equal(firstEpochOfNextEra(term(1_000_000)), 2_000_000)
 })
 
 test('no loss is accepted while there is a leader, a healthy majority or an unresponsive voter', () => {
@@ -72,35 +78,35 @@ test('no loss is accepted while there is a leader, a healthy majority or an unre
 })
 
 test('no events go to a healthy replica, or to a suspect that has a leader or has reached the term', () => {
-  const say = (core: Single['raft'], above: number) =>
-    eventsOfLoss(core, stored(core), { term: term(above), nowMs: 0 }).length
-  const suspect = new Single({ suspect: true })
+  const say = (core: SingleReplicaHarness['raft'], above: number) =>
+    acceptLossEvents(core, stored(core), { term: term(above), nowMs: 0 }).length
+  const suspect = new SingleReplicaHarness({ suspect: true })
   assert.deepEqual([say(suspect.raft, 2), say(suspect.raft, 1)], [1, 0])
-  assert.equal(say(new Single().raft, 2), 0)
+  assert.equal(say(new SingleReplicaHarness().raft, 2), 0)
   suspect.step({ kind: 'leader-claim', leader: asNodeId(2), epoch: term(1), nowMs: 0 })
   assert.equal(say(suspect.raft, 2), 0)
 })
 
 test('no events go to a suspect whose log is not yet durable, because a crash could shorten it', () => {
-  const { raft } = new Single({ suspect: true, end: 6 })
+  const { raft } = new SingleReplicaHarness({ suspect: true, end: 6 })
   const shape = { ...stored(raft, 6), durable: at(1, 5) }
-  assert.deepEqual(eventsOfLoss(raft, shape, { term: term(2), nowMs: 0 }), [])
+  assert.deepEqual(acceptLossEvents(raft, shape, { term: term(2), nowMs: 0 }), [])
 })
 
 test('R10: a suspect first discards a log that ends below its removed tombstones', () => {
-  const torso = new Single({ suspect: true, end: 6 })
+  const torso = new SingleReplicaHarness({ suspect: true, end: 6 })
   const shape = stored(torso.raft, 7)
   assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
-  for (const event of eventsOfLoss(torso.raft, shape, { term: term(2), nowMs: 0 })) torso.step(event)
+  for (const event of acceptLossEvents(torso.raft, shape, { term: term(2), nowMs: 0 })) torso.step(event)
   assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
 })
 
 test('the healthy replica becomes leader, keeps its whole log and heals the others', () => {
-  const cluster = ledByFirst(new Cluster({ voters: 3 }))
+  const cluster = electFirstNode(new Cluster({ voters: 3 }))
   cluster.append(1, 3)
   cluster.settle()
   const { end } = cluster.core(1)
-  for (const id of [1, 2, 3]) crashSeen(cluster, id)
+  for (const id of [1, 2, 3]) crashAndNotifyPeers(cluster, id)
   for (const id of [2, 3]) cluster.damage(id)
   for (const id of [1, 2, 3]) cluster.start(id)
   cluster.connectAll()
@@ -114,7 +120,7 @@ test('the healthy replica becomes leader, keeps its whole log and heals the othe
   turns()
   assert.equal(cluster.leaders().length, 0)
   const accepted = { term: term(1_000_000), nowMs: 0 }
-  for (const event of eventsOfLoss(cluster.core(2), stored(cluster.core(2)), accepted)) {
+  for (const event of acceptLossEvents(cluster.core(2), stored(cluster.core(2)), accepted)) {
     cluster.step(cluster.node(2), event as Parameters<Cluster['step']>[1])
   }
   turns()

@@ -3,7 +3,7 @@
 // wins. That leader heals the remaining suspects as usual.
 
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
-import { nextEra } from '../base/era.ts'
+import { firstEpochOfNextEra } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 import type { RaftEvent } from './events.ts'
@@ -11,7 +11,7 @@ import type { BatchRef } from './messages.ts'
 import type { Raft } from './raft.ts'
 
 /** The state that a replica reports when an operator wants to accept data loss. */
-export interface ReplicaState {
+export interface ReplicaLossState {
   readonly term: LeaderEpoch
   readonly suspect: boolean
   /** The replica knows a leader, possibly itself. */
@@ -25,7 +25,7 @@ export interface ReplicaState {
   readonly torso: boolean
 }
 
-export type Verdict =
+export type DataLossDecision =
   /** Loss must be accepted: the replicas in `clear` are declared healed in `term`. */
   | { readonly kind: 'lost'; readonly clear: readonly NodeId[]; readonly term: LeaderEpoch }
   /** The group has a leader, which will heal the suspects without loss. */
@@ -41,14 +41,14 @@ export type Verdict =
 type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart' | 'floor'>
 
 /** The storage state of a replica's log that is relevant to accepting loss. */
-export interface StoredShape {
+export interface StoredLogState {
   readonly durable: Position
   readonly tombstonesRemovedBelow: Offset
 }
 
-export function lossStateOf(core: Core, stored: StoredShape): ReplicaState {
+export function lossStateOf(core: Core, stored: StoredLogState): ReplicaLossState {
   const { term, suspect, leader, end, logStart } = core
-  const torso = isTorso(core, stored)
+  const torso = isIncompleteAfterReset(core, stored)
   const left = torso ? { epoch: end.epoch, offset: logStart } : end
   return { term, suspect, led: leader !== undefined, end: left, torso }
 }
@@ -57,7 +57,7 @@ export function lossStateOf(core: Core, stored: StoredShape): ReplicaState {
  * Whether the log is incomplete after a reset. That includes a healthy replica below its floor, which would refuse to vote for any
  * surviving log. A suspect's floor is ignored, because accepting its loss clears the floor.
  */
-function isTorso({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredShape): boolean {
+function isIncompleteAfterReset({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredLogState): boolean {
   if (end.offset < tombstonesRemovedBelow) return true
   return !suspect && floor !== undefined && comparePositions(end, floor) < 0
 }
@@ -66,9 +66,9 @@ function isTorso({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: Stor
  * Returns the events that make a replica accept the loss, or none if it does not (or no longer) qualify. An incomplete log is
  * discarded instead, which leaves a suspect, so the loss must then be accepted again.
  */
-export function eventsOfLoss(
+export function acceptLossEvents(
   core: Core,
-  stored: StoredShape,
+  stored: StoredLogState,
   {
     term,
     voters,
@@ -78,7 +78,7 @@ export function eventsOfLoss(
   if (core.leader !== undefined || core.term >= term) return []
   // The log is not yet durable, so a crash could still leave it incomplete.
   if (comparePositions(stored.durable, core.end) < 0) return []
-  if (!isTorso(core, stored)) {
+  if (!isIncompleteAfterReset(core, stored)) {
     if (voters !== undefined) return [{ kind: 'accept-loss', term, voters, nowMs }]
     return core.suspect ? [{ kind: 'accept-loss', term, nowMs }] : []
   }
@@ -90,9 +90,9 @@ export function eventsOfLoss(
  * Decides whether loss must be accepted, from the states of all voters of a group. An undefined state means that the voter did not
  * respond.
  */
-export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>): Verdict {
+export function decideDataLoss(voters: ReadonlyMap<NodeId, ReplicaLossState | undefined>): DataLossDecision {
   const unheard: NodeId[] = []
-  const heard: (readonly [NodeId, ReplicaState])[] = []
+  const heard: (readonly [NodeId, ReplicaLossState])[] = []
   for (const [node, state] of voters) {
     if (state === undefined) unheard.push(node)
     else heard.push([node, state])
@@ -106,7 +106,7 @@ export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>)
     return { kind: 'unheard', nodes: unheard, enough: unheard.length >= missing }
   }
   const highest = heard.reduce((most, [, { term }]) => (term > most ? term : most), heard[0]![1].term)
-  const term = nextEra(highest)
+  const term = firstEpochOfNextEra(highest)
   // Discard the incomplete logs of non-suspects first, because such a replica could be elected.
   const torsos = heard.filter(([, { suspect, torso }]) => !suspect && torso)
   if (torsos.length > 0) return { kind: 'lost', clear: torsos.map(([node]) => node), term }

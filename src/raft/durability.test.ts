@@ -4,13 +4,14 @@ import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
-import { Durability, NOTHING } from './durability.ts'
+import { DurableStateTracker, EMPTY_LOG_POSITION } from './durability.ts'
 import { at } from './testing/single.ts'
 
 const term = asLeaderEpoch
 const hardState = { term: term(3), votedFor: asNodeId(1), suspect: false }
 
-const durability = (log = at(2, 10)): Durability => new Durability({ log, logStart: asOffset(0), hardState })
+const durability = (log = at(2, 10)): DurableStateTracker =>
+  new DurableStateTracker({ log, logStart: asOffset(0), hardState })
 
 test('an acknowledged position is both durable and verified', () => {
   assert.deepEqual(durability().acknowledgeable(term(3), at(2, 4)), at(2, 4))
@@ -21,9 +22,9 @@ test('an acknowledged position is both durable and verified', () => {
 test('a truncation invalidates a durable position at or above it, but not one below', () => {
   const cases: readonly (readonly [Position, Position])[] = [
     [at(2, 11), at(2, 10)],
-    [at(2, 10), NOTHING],
-    [at(2, 9), NOTHING],
-    [at(1, 12), NOTHING],
+    [at(2, 10), EMPTY_LOG_POSITION],
+    [at(2, 9), EMPTY_LOG_POSITION],
+    [at(1, 12), EMPTY_LOG_POSITION],
   ]
   for (const [to, left] of cases) {
     const state = durability()
@@ -35,7 +36,7 @@ test('a truncation invalidates a durable position at or above it, but not one be
 test('nothing of a replaced log counts as durable until storage reports again', () => {
   const state = durability()
   state.replaced()
-  assert.deepEqual(state.log, NOTHING)
+  assert.deepEqual(state.log, EMPTY_LOG_POSITION)
   state.logReached(at(3, 20))
   assert.deepEqual(state.log, at(3, 20))
 })

@@ -1,13 +1,13 @@
 // Enforces law R2 (persist before send) with types. Votes and acknowledgements can be created only here, after a check that what they
-// promise is durable. The rest of the core can pass `Promised` messages on but cannot construct them.
+// promise is durable. The rest of the core can pass `DurablyBacked` messages on but cannot construct them.
 
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import type { AppendAck, PromiseMessage, VoteGrant, VoteRequest } from './messages.ts'
+import type { AppendAck, SendAfterSyncMessage, VoteGrant, VoteRequest } from './messages.ts'
 
 declare const promised: unique symbol
-export type Promised<M extends PromiseMessage = PromiseMessage> = M & { readonly [promised]: true }
+export type DurablyBacked<M extends SendAfterSyncMessage = SendAfterSyncMessage> = M & { readonly [promised]: true }
 
 export interface HardState {
   readonly term: LeaderEpoch
@@ -22,10 +22,10 @@ export interface HardState {
 }
 
 /** The position before all entries: offset 0, before the first epoch. */
-export const NOTHING: Position = { epoch: NO_EPOCH, offset: asOffset(0) }
+export const EMPTY_LOG_POSITION: Position = { epoch: NO_EPOCH, offset: asOffset(0) }
 
 /** Tracks the replica's durable state, as last reported by storage. */
-export class Durability {
+export class DurableStateTracker {
   #log: Position
   #logStart: Offset
   #hardState: HardState
@@ -60,12 +60,12 @@ export class Durability {
 
   /** Records a truncation. A durable position at or above it is void until storage reports a new one. */
   cut(to: Position): void {
-    if (comparePositions(this.#log, to) >= 0) this.#log = NOTHING
+    if (comparePositions(this.#log, to) >= 0) this.#log = EMPTY_LOG_POSITION
   }
 
   /** Records that an install replaced the log, so none of it is durable yet. */
   replaced(): void {
-    this.#log = NOTHING
+    this.#log = EMPTY_LOG_POSITION
   }
 
   hasVoted(term: LeaderEpoch, votedFor: NodeId): boolean {
@@ -82,17 +82,17 @@ export class Durability {
     return comparePositions(this.#log, verified) < 0 ? this.#log : verified
   }
 
-  voteRequest(message: VoteRequest, candidate: NodeId): Promised<VoteRequest> | undefined {
+  voteRequest(message: VoteRequest, candidate: NodeId): DurablyBacked<VoteRequest> | undefined {
     return this.hasVoted(message.term, candidate) ? promise(message) : undefined
   }
 
-  voteGrant(message: VoteGrant, candidate: NodeId): Promised<VoteGrant> | undefined {
+  voteGrant(message: VoteGrant, candidate: NodeId): DurablyBacked<VoteGrant> | undefined {
     return this.hasVoted(message.term, candidate) ? promise(message) : undefined
   }
 
   acknowledgement(
     message: Omit<AppendAck, 'kind' | 'durable' | 'logStart' | 'suspect'>,
-  ): Promised<AppendAck> | undefined {
+  ): DurablyBacked<AppendAck> | undefined {
     const durable = this.acknowledgeable(message.term, message.accepted)
     if (durable === undefined) return undefined
     const { suspect } = this.#hardState
@@ -102,6 +102,6 @@ export class Durability {
   }
 }
 
-function promise<M extends PromiseMessage>(message: M): Promised<M> {
-  return message as Promised<M>
+function promise<M extends SendAfterSyncMessage>(message: M): DurablyBacked<M> {
+  return message as DurablyBacked<M>
 }

@@ -21,11 +21,11 @@ const timerOf = (voter: number, first?: { readonly up: ReadonlySet<number> }): E
 test('the retry delay grows with each failed election, up to a limit', () => {
   const timer = timerOf(1)
   const next = (): number => {
-    timer.again(0)
+    timer.backOff(0)
     return timer.deadlineMs / retryMs
   }
   assert.deepEqual([next(), next(), next(), next(), next(), next()], [1, 2, 4, 8, 16, 16])
-  timer.rest()
+  timer.stop()
   assert.equal(next(), 1, 'there was a leader')
   assert.equal(next(), 2)
   timer.leaderLost(asNodeId(2), 0)
@@ -36,7 +36,7 @@ test('a lost leader is skipped in the election order until there is a new leader
   const timer = timerOf(3)
   timer.leaderLost(asNodeId(1), 0)
   assert.equal(timer.deadlineMs, rankStepMs)
-  timer.rest()
+  timer.stop()
   timer.wait(0)
   assert.equal(timer.deadlineMs, 2 * rankStepMs)
 })
@@ -52,9 +52,9 @@ test('the timeout counts from the loss of the leader; otherwise an earlier deadl
 
 test('once a group has had a leader, the short rank delay applies, whichever peers go down', () => {
   const timer = timerOf(2)
-  timer.again(0)
+  timer.backOff(0)
   assert.equal(timer.deadlineMs, retryMs + rankStepMs)
-  timer.again(0)
+  timer.backOff(0)
   timer.peerDown(5)
   assert.equal(timer.deadlineMs, 2 * retryMs + rankStepMs)
 })
@@ -80,7 +80,7 @@ test('in a new group, a voter waits for preferred voters that are up, counting f
   timer.peerDown(15)
   assert.equal(timer.deadlineMs, firstStepMs + rankStepMs)
   // Its election failed because the others had no replica yet, so it need not wait as long again.
-  timer.again(firstStepMs)
+  timer.backOff(firstStepMs)
   timer.wait(firstStepMs)
   assert.equal(timer.deadlineMs, firstStepMs + 2 * rankStepMs)
   timer.peerDown(firstStepMs)
@@ -91,7 +91,7 @@ test('in a new group, a voter waits longer for the result of its vote, unless th
   const up = new Set([1])
   const timer = timerOf(2, { up })
   timer.wait(0)
-  timer.again(0)
+  timer.backOff(0)
   assert.equal(timer.deadlineMs, retryMs + firstStepMs)
   up.delete(1)
   timer.peerDown(5)
@@ -101,7 +101,7 @@ test('in a new group, a voter waits longer for the result of its vote, unless th
 test("in a new group that lost its leader, the other voters' timeouts count from the loss", () => {
   const timer = timerOf(3, { up: new Set([1, 2]) })
   timer.wait(0)
-  timer.rest()
+  timer.stop()
   timer.leaderLost(asNodeId(1), 10 * firstStepMs)
   assert.equal(timer.deadlineMs, 11 * firstStepMs)
 })

@@ -43,7 +43,7 @@ export class ElectionTimer {
   }
 
   /** Stops the timer, because there is a leader. */
-  rest(): void {
+  stop(): void {
     this.#deadlineMs = Infinity
     this.#lost = undefined
     this.#tries = 0
@@ -51,7 +51,7 @@ export class ElectionTimer {
   }
 
   leaderLost(leader: NodeId, nowMs: number): void {
-    this.rest()
+    this.stop()
     this.#lost = leader
     this.wait(nowMs)
   }
@@ -59,13 +59,13 @@ export class ElectionTimer {
   /** Schedules an election after this voter's rank delay, unless one is due earlier. */
   wait(nowMs: number): void {
     this.#sinceMs ??= nowMs
-    if (this.#isFirst) this.#deadlineMs = this.#sinceMs + this.#newRankMs
+    if (this.#isFirstAttempt) this.#deadlineMs = this.#sinceMs + this.#newRankMs
     else this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + this.#rankMs)
   }
 
   /** Recomputes the deadline of a new group, which does not wait for a voter that is down. */
   peerDown(nowMs: number): void {
-    if (this.#isFirst) this.wait(nowMs)
+    if (this.#isFirstAttempt) this.wait(nowMs)
     else if (this.#options.isNew()) {
       this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + this.#newRankMs)
     }
@@ -80,17 +80,17 @@ export class ElectionTimer {
    * Counts an election attempt and schedules the next with exponential backoff. When many groups elect at once, CPUs and disks may be
    * slow, and a replica that restarts an election before all votes arrive prevents anyone from winning.
    */
-  again(nowMs: number): void {
-    this.#retryAfter(nowMs, this.#patienceMs)
+  backOff(nowMs: number): void {
+    this.#retryAfter(nowMs, this.#backoffMs)
     this.#tries++
   }
 
   /** Restarts the timeout once a vote is durable and sent, to allow time for the result. */
   voted(nowMs: number): void {
-    this.#retryAfter(nowMs, this.#patienceMs)
+    this.#retryAfter(nowMs, this.#backoffMs)
   }
 
-  get #patienceMs(): number {
+  get #backoffMs(): number {
     return this.#options.timing.retryMs * 2 ** Math.min(this.#tries, DOUBLINGS_MAX)
   }
 
@@ -105,26 +105,26 @@ export class ElectionTimer {
   }
 
   /** True in a new group, before this replica's first election attempt. */
-  get #isFirst(): boolean {
+  get #isFirstAttempt(): boolean {
     return this.#tries === 0 && this.#options.isNew()
   }
 
   /** This voter's rank delay: one step for each voter that precedes it in preferred order. */
   get #rankMs(): number {
-    return this.#before().length * this.#options.timing.rankStepMs
+    return this.#precedingVoters().length * this.#options.timing.rankStepMs
   }
 
   /** The rank delay in a new group, where each preceding voter that is up and eligible gets a longer step. */
   get #newRankMs(): number {
     const { timing, isExpected } = this.#options
     let ms = 0
-    for (const voter of this.#before()) {
+    for (const voter of this.#precedingVoters()) {
       ms += isExpected(voter) ? timing.firstStepMs : timing.rankStepMs
     }
     return ms
   }
 
-  #before(): readonly NodeId[] {
+  #precedingVoters(): readonly NodeId[] {
     const { self } = this.#options
     const voters = this.#options.voters()
     const before = voters.includes(self) ? voters.slice(0, voters.indexOf(self)) : voters

@@ -8,9 +8,9 @@ import { Cluster } from './testing/cluster.ts'
 import { StoredReplica } from './testing/disk-model.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
 import { directoryOf, firstVoters } from './testing/voters.ts'
-import { crashSeen, deliverAll, lead, ledByFirst } from './testing/scripts.ts'
+import { crashAndNotifyPeers, deliverAll, lead, electFirstNode } from './testing/scripts.ts'
 
-const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
+const three = (): Cluster => electFirstNode(new Cluster({ voters: 3 }))
 
 test('3.4: the first election, message by message', () => {
   const cluster = new Cluster({ voters: 3 })
@@ -43,7 +43,7 @@ test('3.4: the first election, message by message', () => {
 
 test('3.4: voters time out in preferred order, skipping the lost leader', () => {
   const cluster = three()
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   assert.equal(cluster.core(2).deadlineMs, cluster.nowMs)
   assert.equal(cluster.core(3).deadlineMs, cluster.nowMs + TIMING.rankStepMs)
 })
@@ -139,7 +139,7 @@ test('3.6.1: a candidate whose log is behind is not elected', () => {
   cluster.isolate(3)
   cluster.append(1)
   cluster.settle()
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   cluster.connect(2, 3)
   for (let i = 0; i < 3; i++) {
     cluster.tick(3)
@@ -200,7 +200,7 @@ test('3.6.1: a vote is refused to a log that is behind, despite a pre-vote; a su
   assert.deepEqual(answers(cluster, 3, request(2, 1, 1)), ['vote-grant'])
   // The same candidate is refused once its log is shorter.
   assert.deepEqual(answers(cluster, 3, request(2, 1, 0)), ['vote-refusal'])
-  crashSeen(cluster, 3)
+  crashAndNotifyPeers(cluster, 3)
   cluster.damage(3)
   cluster.start(3)
   cluster.connect(2, 3)
@@ -267,7 +267,7 @@ test('R8: a leader is considered lost once its node no longer lists the group', 
 
 test('R8: an ineligible replica does not campaign until it is eligible again', () => {
   const cluster = three()
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   cluster.step(cluster.node(2), { kind: 'fitness', fit: false })
   cluster.tick(2)
   cluster.settle()

@@ -28,7 +28,7 @@ export class Elections<B extends BatchRef> {
   }
 
   /** True while a vote for another candidate is waiting to become durable. */
-  get grants(): boolean {
+  get hasPendingVote(): boolean {
     return this.#grant !== undefined && this.#replica.hardState.votedFor === this.#grant.to
   }
 
@@ -57,10 +57,10 @@ export class Elections<B extends BatchRef> {
 
   beginPreVote(): void {
     this.#votes = new Set([this.#replica.self])
-    for (const voter of this.#replica.voters.nodes) this.askPreVote(voter)
+    for (const voter of this.#replica.voters.nodes) this.sendPreVoteRequest(voter)
   }
 
-  askPreVote(voter: NodeId): void {
+  sendPreVoteRequest(voter: NodeId): void {
     const { self, term, log, out } = this.#replica
     if (voter === self) return
     out.send(voter, { kind: 'pre-vote', term: asLeaderEpoch(term + 1), end: log.end })
@@ -71,7 +71,7 @@ export class Elections<B extends BatchRef> {
   }
 
   /** Starts an election by incrementing the term and voting for itself. The vote requests are sent once that vote is durable. */
-  stand(): void {
+  startElection(): void {
     const { term, self, log, hardState } = this.#replica
     this.newTerm()
     this.#candidacy = Math.floor(this.#random() * 2 ** 32)
@@ -85,12 +85,12 @@ export class Elections<B extends BatchRef> {
     const { self, voters, term, durability } = this.#replica
     if (!durability.hasVoted(term, self)) return false
     this.#requested = true
-    for (const voter of voters.nodes) this.askVote(voter)
+    for (const voter of voters.nodes) this.sendVoteRequest(voter)
     this.#votes.add(self)
     return true
   }
 
-  askVote(voter: NodeId): void {
+  sendVoteRequest(voter: NodeId): void {
     const { self, term, log, durability, out } = this.#replica
     if (voter === self) return
     const candidacy = this.#candidacy
@@ -131,7 +131,7 @@ export class Elections<B extends BatchRef> {
     }
     if (votedFor === undefined) this.#replica.saveHardState({ ...hardState, votedFor: from })
     this.#grant = { to: from, candidacy: message.candidacy }
-    this.sayGrant()
+    this.sendPendingVote()
     return true
   }
 
@@ -141,7 +141,7 @@ export class Elections<B extends BatchRef> {
   }
 
   /** Sends the pending vote if it is durable. Returns true if this call sent it. */
-  sayGrant(): boolean {
+  sendPendingVote(): boolean {
     if (this.#grant === undefined) return false
     const { to, candidacy } = this.#grant
     const { term, log, durability, out } = this.#replica

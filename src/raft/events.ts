@@ -1,13 +1,13 @@
 // The inputs (events) and outputs (effects) of the Raft core. The core does no I/O: the driver executes the effects in the order of
 // their fields and reports the results as events.
 
-import type { LeaderEpoch, LocalStart, NodeId, Offset } from '../base/brand.ts'
+import type { LeaderEpoch, LocalLogStartOffset, NodeId, Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { HardState, Promised } from './durability.ts'
-import type { BatchRef, FreeMessage, Message } from './messages.ts'
+import type { HardState, DurablyBacked } from './durability.ts'
+import type { BatchRef, SendImmediatelyMessage, Message } from './messages.ts'
 
 export type RaftEvent<B extends BatchRef> =
   /** A timer tick, to be delivered once `deadlineMs` is reached. */
@@ -72,16 +72,16 @@ export type LogOp<B extends BatchRef> =
   | ({ readonly kind: 'install' } & InstallPoint)
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
 
-export interface Outgoing<B extends BatchRef> {
+export interface OutgoingRaftMessage<B extends BatchRef> {
   readonly to: NodeId
-  readonly message: FreeMessage<B> | Promised
+  readonly message: SendImmediatelyMessage<B> | DurablyBacked
 }
 
 export interface Effects<B extends BatchRef> {
   /** The new hard state, to be saved before this step's log operations. */
   readonly hardState: HardState | undefined
   readonly log: readonly LogOp<B>[]
-  readonly send: readonly Outgoing<B>[]
+  readonly send: readonly OutgoingRaftMessage<B>[]
   /** The new commit position, if it advanced. */
   readonly committed: Position | undefined
   /** The role, term, leader or `established` changed, or a change of voters was aborted. */
@@ -96,9 +96,9 @@ export interface Effects<B extends BatchRef> {
  * The bounds of this replica's data on disk. Storage changes them without telling the core, so the driver passes them to every
  * `nextFor`.
  */
-export interface LocalBytes {
+export interface LocalLogBounds {
   /** The first offset on local disk: at or above the log start offset, and at or below the commit. */
-  readonly localStart: LocalStart
+  readonly localStart: LocalLogStartOffset
   /** Compaction may have removed any tombstone below this offset (law R10). */
   readonly tombstonesRemovedBelow: Offset
 }

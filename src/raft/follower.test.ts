@@ -5,10 +5,10 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { Cluster } from './testing/cluster.ts'
-import { crashSeen, deliverAll, lead, leadUnheard, ledByFirst } from './testing/scripts.ts'
+import { crashAndNotifyPeers, deliverAll, lead, electUnannounced, electFirstNode } from './testing/scripts.ts'
 import { at } from './testing/single.ts'
 
-const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
+const three = (): Cluster => electFirstNode(new Cluster({ voters: 3 }))
 
 const ends = (cluster: Cluster): Position[] => cluster.nodes.map(({ raft }) => raft.end)
 
@@ -22,9 +22,9 @@ function diverged(): Cluster {
   lead(cluster, 2)
   cluster.append(2, 2)
   cluster.settle()
-  crashSeen(cluster, 2)
+  crashAndNotifyPeers(cluster, 2)
   cluster.connect(1, 3)
-  leadUnheard(cluster, 3)
+  electUnannounced(cluster, 3)
   cluster.trace.length = 0
   return cluster
 }
@@ -56,8 +56,8 @@ test("3.5: the leader finds a follower's divergence point in one round trip, fro
 test('R1: of several epoch starts at one offset, a truncation removes only those above its epoch', () => {
   const cluster = three()
   // Only node 2 knows epoch 2, and epoch 3 will begin at the same offset.
-  crashSeen(cluster, 1)
-  leadUnheard(cluster, 2)
+  crashAndNotifyPeers(cluster, 1)
+  electUnannounced(cluster, 2)
   assert.deepEqual(cluster.core(2).end, at(2, 0))
   cluster.isolate(2)
   cluster.start(1)
@@ -214,8 +214,8 @@ test('R10: a new leader adopts the highest log start offset of its voters', () =
   moveLogStart(cluster, offset)
   cluster.settle()
   assert.equal(cluster.core(3).logStart, 0)
-  crashSeen(cluster, 1)
-  leadUnheard(cluster, 3)
+  crashAndNotifyPeers(cluster, 1)
+  electUnannounced(cluster, 3)
   assert.equal(cluster.core(3).logStart, offset)
   assert.equal(cluster.core(3).commit.offset, offset)
 })
@@ -228,7 +228,7 @@ test('R10: a leader adopts a higher log start offset that it learns of later', (
   cluster.isolate(1)
   moveLogStart(cluster, offset)
   cluster.settle()
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   lead(cluster, 3)
   assert.equal(cluster.core(3).logStart, 0)
   cluster.start(1)
@@ -277,10 +277,10 @@ test('R10: a follower installed at an epoch start learns that it is committed, e
 
 test('R10: an install does not commit the epoch starts that it carries', () => {
   const { cluster, offset } = passedBy()
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   // Node 2 leads with an epoch start that no other node has, and sends it to node 3 in an install.
   cluster.connect(2, 3)
-  leadUnheard(cluster, 2)
+  electUnannounced(cluster, 2)
   const epoch = cluster.core(2).term
   assert.deepEqual(cluster.core(2).end, at(epoch, offset))
   const installed = (): boolean => cluster.trace.some((line) => line.startsWith('3 install'))

@@ -3,10 +3,10 @@
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type NodeId, type Offset } from '../base/brand.ts'
-import { eraOf } from '../base/era.ts'
+import { epochEraOf } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { InstallPoint } from './events.ts'
-import type { AppendAck, AppendRequest, BatchRef, ClearRequest, InstallRequest } from './messages.ts'
+import type { AppendAck, AppendRequest, BatchRef, ClearSuspectRequest, InstallRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
 export class Follower<B extends BatchRef> {
@@ -16,14 +16,14 @@ export class Follower<B extends BatchRef> {
   /** The end of the prefix verified against this term's leader. The log agrees with the leader's up to here. */
   #verified: Position | undefined
   /** The last acknowledgement sent to this leader. */
-  #said: Pick<AppendAck, 'durable' | 'logStart' | 'suspect'> | undefined
+  #lastAck: Pick<AppendAck, 'durable' | 'logStart' | 'suspect'> | undefined
   /** True if the leader expects an acknowledgement even if nothing has changed. */
-  #owed = false
+  #ackRequested = false
   #round = 0
   /** The leader's latest round at the time when this process last discarded its log in this term. */
   #forgotInRound = 0
   /** Set once this leader has reset the log (law R10): the position of the reset, and the install's `tombstonesRemovedBelow`. */
-  #begun: { readonly at: Position; readonly below: Offset } | undefined
+  #reset: { readonly at: Position; readonly below: Offset } | undefined
 
   constructor(replica: Replica<B>) {
     this.#replica = replica
@@ -38,11 +38,11 @@ export class Follower<B extends BatchRef> {
   newTerm(): void {
     this.#leader = undefined
     this.#verified = undefined
-    this.#said = undefined
-    this.#owed = false
+    this.#lastAck = undefined
+    this.#ackRequested = false
     this.#round = 0
     this.#forgotInRound = 0
-    this.#begun = undefined
+    this.#reset = undefined
   }
 
   ledBy(leader: NodeId): void {
@@ -59,13 +59,13 @@ export class Follower<B extends BatchRef> {
       this.#mismatch(from, message.prev)
       return
     }
-    const upTo = this.#take(message)
+    const upTo = this.#appendEntries(message)
     if (upTo === undefined) return
     this.#verify(upTo)
     this.#commitTo(message.commit)
     this.#replica.advanceLogStart(message.logStart)
     if (message.round > this.#round) this.#round = message.round
-    if (message.probe) this.#owed = true
+    if (message.probe) this.#ackRequested = true
     this.acknowledge()
   }
 
@@ -73,13 +73,13 @@ export class Follower<B extends BatchRef> {
    * Appends the entries that the log lacks, truncating only conflicting ones. Returns the end of the prefix that the message
    * verifies, or undefined if the log was discarded instead.
    */
-  #take({ prev, starts, batches }: AppendRequest<B>): Position | undefined {
+  #appendEntries({ prev, starts, batches }: AppendRequest<B>): Position | undefined {
     const { log } = this.#replica
     let at = prev
     for (const { epoch, start, voters } of starts) {
       assert(epoch > at.epoch && start === at.offset, () => `epoch start (${epoch}, ${start}) out of place`)
       if (!log.hasEpoch(epoch)) {
-        if (comparePositions(log.end, at) > 0 && !this.#cut(at)) return undefined
+        if (comparePositions(log.end, at) > 0 && !this.#truncate(at)) return undefined
         log.startEpoch(epoch, voters)
       }
       at = { epoch, offset: start }
@@ -89,7 +89,7 @@ export class Follower<B extends BatchRef> {
     const ours = log.endOf(at.epoch)
     if (last.nextOffset > ours) {
       // The local log has a later epoch where the leader's epoch continues, so truncate it.
-      if (log.end.epoch > at.epoch && !this.#cut({ epoch: at.epoch, offset: ours })) {
+      if (log.end.epoch > at.epoch && !this.#truncate({ epoch: at.epoch, offset: ours })) {
         return undefined
       }
       const areAllNew = batches[0]!.nextOffset > ours
@@ -99,9 +99,9 @@ export class Follower<B extends BatchRef> {
   }
 
   /** Truncates the log. Returns false if the whole log had to be discarded instead. */
-  #cut(to: Position): boolean {
-    if (this.#isOutlived && comparePositions(to, this.#replica.commit) < 0) {
-      this.forgetLog()
+  #truncate(to: Position): boolean {
+    if (this.#commitPredatesLoss && comparePositions(to, this.#replica.commit) < 0) {
+      this.discardLog()
       return false
     }
     assert(
@@ -113,9 +113,9 @@ export class Follower<B extends BatchRef> {
   }
 
   /** True if data loss was accepted after this suspect's commit position, so even its committed entries may be lost (law R5). */
-  get #isOutlived(): boolean {
+  get #commitPredatesLoss(): boolean {
     const { suspect, term, commit } = this.#replica
-    return suspect && eraOf(term) > eraOf(commit.epoch)
+    return suspect && epochEraOf(term) > epochEraOf(commit.epoch)
   }
 
   install(from: NodeId, point: InstallRequest): void {
@@ -125,22 +125,22 @@ export class Follower<B extends BatchRef> {
     assert(last !== undefined, 'an install without an epoch')
     const at: Position = { epoch: last.epoch, offset: begin }
     const isWhole = log.holds(keep)
-    if (!isWhole && (this.#begun?.below !== tombstonesRemovedBelow || !log.holds(at))) {
+    if (!isWhole && (this.#reset?.below !== tombstonesRemovedBelow || !log.holds(at))) {
       if (logStart < log.logStart) {
         // The install is stale, or the leader does not yet know this replica's log start offset.
         this.#mismatch(from, at)
         return
       }
-      assert(keep.offset >= commit.offset || this.#isOutlived, 'an install in place of what is committed')
+      assert(keep.offset >= commit.offset || this.#commitPredatesLoss, 'an install in place of what is committed')
       // Law R7: the log may have held configurations between the two positions, which the reset forgets.
       if (comparePositions(keep, at) > 0) this.#replica.raiseFloor(keep)
-      this.#beginAnew({ logStart, begin, epochs, tombstonesRemovedBelow })
+      this.#resetLog({ logStart, begin, epochs, tombstonesRemovedBelow })
     }
     this.#verify(isWhole ? keep : at)
     // Everything below `begin` is committed, but epoch starts at that offset may not be.
     this.#replica.setCommit(log.before(begin))
     this.#replica.advanceLogStart(logStart)
-    this.#owed = true
+    this.#ackRequested = true
     this.acknowledge()
   }
 
@@ -148,14 +148,14 @@ export class Follower<B extends BatchRef> {
    * Discards the log, restarts it at the log start offset and notifies the leader (law R5). The log ends at that offset even if its
    * local start was later, which is how the leader recognizes it as empty (`ProgressTracker.mismatched`).
    */
-  forgetLog(): void {
+  discardLog(): void {
     const { log } = this.#replica
     this.#forgotInRound = this.#round
     const { end, logStart } = log
     const epochs = log.epochs.entries.filter(({ start }) => start <= logStart)
     // If this leader has reset the log before, the entries that it resends still lack the same tombstones.
-    const tombstonesRemovedBelow = this.#begun?.below ?? asOffset(0)
-    this.#beginAnew({ logStart, begin: logStart, epochs, tombstonesRemovedBelow })
+    const tombstonesRemovedBelow = this.#reset?.below ?? asOffset(0)
+    this.#resetLog({ logStart, begin: logStart, epochs, tombstonesRemovedBelow })
     if (this.#leader !== undefined) this.#mismatch(this.#leader, end)
   }
 
@@ -163,12 +163,12 @@ export class Follower<B extends BatchRef> {
    * Resets the log (law R10). No commit depends on the discarded entries: the leader removed tombstones only below a commit that a
    * majority holds, and neither a log without the `keep` position nor a suspect's log is part of that majority.
    */
-  #beginAnew(point: InstallPoint): void {
+  #resetLog(point: InstallPoint): void {
     const { log } = this.#replica
-    this.#replica.beginAnew(point)
+    this.#replica.resetLog(point)
     this.#verified = undefined
     const below = point.tombstonesRemovedBelow
-    this.#begun = below > 0 ? { at: log.end, below } : undefined
+    this.#reset = below > 0 ? { at: log.end, below } : undefined
   }
 
   #mismatch(to: NodeId, prev: Position): void {
@@ -201,8 +201,8 @@ export class Follower<B extends BatchRef> {
   acknowledge(): void {
     if (this.#verified === undefined || this.#leader === undefined) return
     const { term, durability, out } = this.#replica
-    if (!this.#owed && !this.#hasNews()) return
-    const begun = this.#begun
+    if (!this.#ackRequested && !this.#hasProgress()) return
+    const begun = this.#reset
     // Report a reset only once it is durable, because the leader relies on it even if this process then crashes.
     if (begun !== undefined && comparePositions(durability.log, begun.at) < 0) return
     const promised = durability.acknowledgement({
@@ -212,13 +212,13 @@ export class Follower<B extends BatchRef> {
       begunBelow: begun?.below ?? asOffset(0),
     })
     if (promised === undefined) return
-    this.#owed = false
-    this.#said = promised
+    this.#ackRequested = false
+    this.#lastAck = promised
     out.send(this.#leader, promised)
   }
 
-  #hasNews(): boolean {
-    const said = this.#said
+  #hasProgress(): boolean {
+    const said = this.#lastAck
     if (said === undefined) return true
     const { term, durability } = this.#replica
     const durable = durability.acknowledgeable(term, this.#verified!)
@@ -233,7 +233,7 @@ export class Follower<B extends BatchRef> {
    * Marks this suspect as healed (law R5). Its vote in this term goes to the leader, because it may have forgotten an earlier vote. A
    * request from an earlier round is ignored: it may arrive after the replica was counted and then lost its log again.
    */
-  clear(from: NodeId, { at, round }: ClearRequest): void {
+  clear(from: NodeId, { at, round }: ClearSuspectRequest): void {
     const { hardState, suspect, term, durability } = this.#replica
     if (!suspect || this.#verified === undefined || from !== this.#leader) return
     if (round <= this.#forgotInRound) return

@@ -7,28 +7,28 @@ import { asNodeId, asOffset } from '../base/brand.ts'
 import type { Effects } from './events.ts'
 import type { BatchRef } from './messages.ts'
 import { TIMING } from './testing/test-node.ts'
-import { ACK, at, kinds, NOW, Single, term } from './testing/single.ts'
+import { ACK, at, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Returns the leader of epoch 2, whose epoch start is locally durable and has been sent to all followers. */
-function leader(options: { voters?: number; logStart?: number } = {}): Single {
-  const single = new Single(options).lead()
+function leader(options: { voters?: number; logStart?: number } = {}): SingleReplicaHarness {
+  const single = new SingleReplicaHarness(options).lead()
   single.sync()
   for (const voter of single.raft.voters.nodes.slice(1)) single.send(voter)
   return single
 }
 
-const tickAt = (single: Single, nowMs: number): Effects<BatchRef> => single.step({ kind: 'tick', nowMs })
+const tickAt = (single: SingleReplicaHarness, nowMs: number): Effects<BatchRef> => single.step({ kind: 'tick', nowMs })
 
-const goes = (single: Single, peer: number, nowMs = NOW): Effects<BatchRef> =>
+const goes = (single: SingleReplicaHarness, peer: number, nowMs = NOW): Effects<BatchRef> =>
   single.step({ kind: 'peer-down', peer: asNodeId(peer), nowMs })
 
-const transfer = (single: Single, to: number, urgent = false): Effects<BatchRef> =>
+const transfer = (single: SingleReplicaHarness, to: number, urgent = false): Effects<BatchRef> =>
   single.step({ kind: 'transfer', to: asNodeId(to), urgent, nowMs: NOW })
 
-const defers = (single: Single, from: number, nowMs = NOW): Effects<BatchRef> =>
+const defers = (single: SingleReplicaHarness, from: number, nowMs = NOW): Effects<BatchRef> =>
   single.step({ kind: 'message', from: asNodeId(from), message: { kind: 'deferred', term: term(2) }, nowMs })
 
-const isAsked = (single: Single, follower: number): boolean => single.next(follower) !== undefined
+const isAsked = (single: SingleReplicaHarness, follower: number): boolean => single.next(follower) !== undefined
 
 test('6.2: a new leader without acknowledgements steps down, but waits longer for reachable followers', () => {
   const slow = leader()
@@ -70,22 +70,22 @@ test('3.10: the target gets TimeoutNow exactly once, when it has caught up', () 
   const single = leader()
   single.receive(3, ACK)
   assert.deepEqual(single.raft.commit, at(2, 6))
-  assert.deepEqual(kinds(transfer(single, 2)), [], 'it does not hold the start of the epoch')
-  assert.deepEqual(kinds(single.receive(2, ACK)), ['timeout-now to 2'])
-  assert.deepEqual(kinds(single.receive(3, ACK)), [])
+  assert.deepEqual(sentMessageKinds(transfer(single, 2)), [], 'it does not hold the start of the epoch')
+  assert.deepEqual(sentMessageKinds(single.receive(2, ACK)), ['timeout-now to 2'])
+  assert.deepEqual(sentMessageKinds(single.receive(3, ACK)), [])
 })
 
 test('3.10: the target gets TimeoutNow only once everything is committed', () => {
   const single = leader({ voters: 5 })
   transfer(single, 2)
-  assert.deepEqual(kinds(single.receive(2, ACK)), [], 'two of five hold it')
-  assert.deepEqual(kinds(single.receive(3, ACK)), ['timeout-now to 2'])
+  assert.deepEqual(sentMessageKinds(single.receive(2, ACK)), [], 'two of five hold it')
+  assert.deepEqual(sentMessageKinds(single.receive(3, ACK)), ['timeout-now to 2'])
 })
 
 test('3.10: an urgent transfer waits only for the target to catch up', () => {
   const single = leader({ voters: 5 })
-  assert.deepEqual(kinds(transfer(single, 2, true)), [], 'it does not hold the start of the epoch')
-  assert.deepEqual(kinds(single.receive(2, ACK)), ['timeout-now to 2'])
+  assert.deepEqual(sentMessageKinds(transfer(single, 2, true)), [], 'it does not hold the start of the epoch')
+  assert.deepEqual(sentMessageKinds(single.receive(2, ACK)), ['timeout-now to 2'])
 })
 
 test('a deferring follower is retried on time, even if another defers later', () => {
@@ -134,7 +134,7 @@ test('R5, R10: a log start offset that a replica reported before it was damaged 
 
 test('R5, R10: the commit and the round are resent after an install, which carries neither', () => {
   for (const suspects of [false, true]) {
-    const single = new Single({ voters: 5, logStart: 6 }).lead()
+    const single = new SingleReplicaHarness({ voters: 5, logStart: 6 }).lead()
     single.sync()
     for (const voter of [3, 4, 5]) single.send(voter)
     for (const voter of [3, 4]) single.receive(voter, ACK)

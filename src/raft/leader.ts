@@ -16,7 +16,7 @@ import { VoterChange } from './voter-change.ts'
  * The factor by which the check-quorum timeout grows while followers are reachable. Their disks may be slow, which a new leader would
  * not fix.
  */
-const REACHABLE_PATIENCE = 10
+const REACHABLE_TIMEOUT_FACTOR = 10
 
 interface Transfer {
   readonly to: NodeId
@@ -170,7 +170,7 @@ export class RaftLeader<B extends BatchRef> {
       this.#replica.setCommit(committed)
     }
     this.#replica.advanceLogStart(this.#logStartHeard)
-    for (const { node, at, round } of this.tracker.clearances()) {
+    for (const { node, at, round } of this.tracker.healedSuspects()) {
       out.send(node, { kind: 'clear', term, at, round })
     }
     this.#continueTransfer()
@@ -202,7 +202,7 @@ export class RaftLeader<B extends BatchRef> {
     if (this.tracker.hasQuorum) this.#quorumUntilMs = Infinity
     else if (this.#quorumUntilMs === Infinity) {
       this.#quorumUntilMs = nowMs + this.#timing.quorumMs
-      this.#answersUntilMs = nowMs + REACHABLE_PATIENCE * this.#timing.quorumMs
+      this.#answersUntilMs = nowMs + REACHABLE_TIMEOUT_FACTOR * this.#timing.quorumMs
     }
   }
 }

@@ -3,14 +3,14 @@
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
-import { asLocalStart, asNodeId, asOffset } from '../base/brand.ts'
+import { asLocalLogStartOffset, asNodeId, asOffset } from '../base/brand.ts'
 import { Cluster } from './testing/cluster.ts'
-import { lead, ledByFirst } from './testing/scripts.ts'
-import { APPEND, at, kinds, Single, term } from './testing/single.ts'
+import { lead, electFirstNode } from './testing/scripts.ts'
+import { APPEND, at, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Node 1 has all records, node 2 leads epoch 2 with only the latest records on disk, and node 3 has none. */
 function apart(): Cluster {
-  const cluster = ledByFirst(new Cluster({ voters: 3 }))
+  const cluster = electFirstNode(new Cluster({ voters: 3 }))
   cluster.isolate(3)
   cluster.append(1, 3)
   cluster.settle()
@@ -52,9 +52,9 @@ test("a follower behind the leader's local start is installed there and keeps th
 })
 
 test("a follower keeps its local records, wherever the leader's local start is", () => {
-  const leader = new Single().lead()
+  const leader = new SingleReplicaHarness().lead()
   leader.sync()
-  leader.local = { ...leader.local, localStart: asLocalStart(5) }
+  leader.local = { ...leader.local, localStart: asLocalLogStartOffset(5) }
   const epochs = [{ epoch: term(1), start: asOffset(0) }]
   const head = { kind: 'mismatch', term: term(2), logStart: asOffset(0), epochs } as const
   leader.send(2)
@@ -64,31 +64,31 @@ test("a follower keeps its local records, wherever the leader's local start is",
   assert.deepEqual(plan, { kind: 'install', ...begin, epochs, tombstonesRemovedBelow: 0 })
   assert.ok(plan?.kind === 'install')
 
-  const follower = new Single({ end: 6 })
+  const follower = new SingleReplicaHarness({ end: 6 })
   const install = { ...plan, term: term(2), snapshot: undefined }
   const { log, committed } = follower.receive(2, install)
   assert.deepEqual([log, committed], [[], at(1, 5)])
-  const shorter = new Single({ end: 4 })
+  const shorter = new SingleReplicaHarness({ end: 4 })
   const anew = shorter.receive(2, install)
   assert.deepEqual(
     anew.log.map(({ kind }) => kind),
     ['install'],
   )
   assert.deepEqual([shorter.raft.logStart, shorter.raft.end], [0, at(1, 5)])
-  assert.deepEqual(kinds(anew), [])
-  assert.deepEqual(kinds(shorter.sync()), ['ack to 2'])
+  assert.deepEqual(sentMessageKinds(anew), [])
+  assert.deepEqual(sentMessageKinds(shorter.sync()), ['ack to 2'])
 })
 
 test('votes compare log ends and carry the log start offset', () => {
-  const voter = new Single({ logStart: 1, localStart: 5 })
+  const voter = new SingleReplicaHarness({ logStart: 1, localStart: 5 })
   const request = { kind: 'vote', term: term(2), candidacy: 7 } as const
-  assert.deepEqual(kinds(voter.receive(2, { ...request, end: at(1, 5) })), ['vote-refusal to 2'])
+  assert.deepEqual(sentMessageKinds(voter.receive(2, { ...request, end: at(1, 5) })), ['vote-refusal to 2'])
   voter.receive(3, { ...request, end: at(1, 6) })
   const [grant] = voter.sync().send
   assert.ok(grant?.to === asNodeId(3) && grant.message.kind === 'vote-grant')
   assert.equal(grant.message.logStart, 1)
 
-  const leader = new Single({ logStart: 1, localStart: 5 }).lead()
+  const leader = new SingleReplicaHarness({ logStart: 1, localStart: 5 }).lead()
   assert.equal(leader.raft.logStart, 1)
   assert.equal(leader.raft.appendFields.logStart, 1)
 })
@@ -96,16 +96,16 @@ test('votes compare log ends and carry the log start offset', () => {
 test('R5: records below the local start are never truncated, only discarded by a suspect after accepted loss', () => {
   const outlived = { ...APPEND, term: term(1_000_001), prev: at(1, 2) }
   const starts = [{ epoch: outlived.term, start: asOffset(2) }]
-  const whole = new Single({ localStart: 4 })
+  const whole = new SingleReplicaHarness({ localStart: 4 })
   assert.deepEqual(whole.raft.commit, at(1, 4))
   assert.throws(() => whole.receive(3, { ...outlived, starts }), /below the commit \(1, 4\)/)
-  const suspect = new Single({ localStart: 4, suspect: true })
-  assert.deepEqual(kinds(suspect.receive(3, { ...outlived, starts })), ['mismatch to 3'])
+  const suspect = new SingleReplicaHarness({ localStart: 4, suspect: true })
+  assert.deepEqual(sentMessageKinds(suspect.receive(3, { ...outlived, starts })), ['mismatch to 3'])
   assert.deepEqual([suspect.raft.logStart, suspect.raft.end], [0, at(1, 0)])
 })
 
 test('a new leader with no known commit still sends the epoch at its log start offset', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   assert.ok(single.raft.commit.epoch < 1)
   assert.deepEqual(single.raft.startPlan(single.local).keep, at(1, 0))
 })

@@ -3,7 +3,7 @@
 // local start are still part of the log, and their epochs are known.
 
 import { assert } from '../base/assert.ts'
-import { asOffset, type LeaderEpoch, type LocalStart, type Offset } from '../base/brand.ts'
+import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type Offset } from '../base/brand.ts'
 import { EpochTable, NO_EPOCH, type EpochStart } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
@@ -12,7 +12,7 @@ import type { BatchRef } from './messages.ts'
 
 export interface LogShape {
   readonly logStart: Offset
-  readonly localStart: LocalStart
+  readonly localStart: LocalLogStartOffset
   readonly end: Position
   readonly epochs: EpochTable
 }
@@ -85,7 +85,7 @@ export class LogView<B extends BatchRef> {
 
   /** Returns the epoch starts that directly follow the position at the same offset, up to epoch `epochMax`. */
   startsAfter({ epoch, offset }: Position, epochMax = this.#end.epoch): readonly EpochStart[] {
-    if (epoch === this.#end.epoch) return NO_STARTS
+    if (epoch === this.#end.epoch) return NO_EPOCH_STARTS
     return this.#epochs.entries.filter(
       (entry) => entry.epoch > epoch && entry.epoch <= epochMax && entry.start === offset,
     )
@@ -175,4 +175,4 @@ export class LogView<B extends BatchRef> {
 }
 
 const NO_OPS: readonly never[] = []
-export const NO_STARTS: readonly EpochStart[] = []
+export const NO_EPOCH_STARTS: readonly EpochStart[] = []

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import { at, NOW, Single, term } from './testing/single.ts'
+import { at, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
 test('a leader does not step down while its only follower is receiving an install', () => {
-  const single = new Single({ logStart: 4 })
+  const single = new SingleReplicaHarness({ logStart: 4 })
   single.lead()
   single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
   single.sync()

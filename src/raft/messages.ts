@@ -144,7 +144,7 @@ export interface SnapshotPart {
 }
 
 /** Tells a suspect that it is healed, provided that it durably holds `at` (law R5). */
-export interface ClearRequest {
+export interface ClearSuspectRequest {
   readonly kind: 'clear'
   readonly term: LeaderEpoch
   readonly at: Position
@@ -165,7 +165,7 @@ export interface HigherTerm {
 }
 
 /** A message that may be sent immediately, without waiting for a sync. */
-export type FreeMessage<B extends BatchRef> =
+export type SendImmediatelyMessage<B extends BatchRef> =
   | PreVoteRequest
   | PreVoteReply
   | VoteRefusal
@@ -173,11 +173,11 @@ export type FreeMessage<B extends BatchRef> =
   | AppendMismatch
   | AppendDeferred
   | InstallRequest
-  | ClearRequest
+  | ClearSuspectRequest
   | TimeoutNow
   | HigherTerm
 
 /** A message that may be sent only once what it promises is durable. */
-export type PromiseMessage = VoteRequest | VoteGrant | AppendAck
+export type SendAfterSyncMessage = VoteRequest | VoteGrant | AppendAck
 
-export type Message<B extends BatchRef = BatchRef> = FreeMessage<B> | PromiseMessage
+export type Message<B extends BatchRef = BatchRef> = SendImmediatelyMessage<B> | SendAfterSyncMessage

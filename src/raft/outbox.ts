@@ -3,20 +3,20 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
-import type { HardState, Promised } from './durability.ts'
-import type { Effects, LogOp, Outgoing } from './events.ts'
-import type { BatchRef, FreeMessage } from './messages.ts'
+import type { HardState, DurablyBacked } from './durability.ts'
+import type { Effects, LogOp, OutgoingRaftMessage } from './events.ts'
+import type { BatchRef, SendImmediatelyMessage } from './messages.ts'
 
 export class Outbox<B extends BatchRef> {
   #hardState: HardState | undefined
   /** Allocated lazily, because there is usually at most one message and pushing onto an empty array reserves 17 elements. */
-  #send: Outgoing<B>[] | undefined
+  #send: OutgoingRaftMessage<B>[] | undefined
   #committed: Position | undefined
   #roleChanged = false
   #votersChanged = false
   #replicate = false
 
-  send(to: NodeId, message: FreeMessage<B> | Promised): void {
+  send(to: NodeId, message: SendImmediatelyMessage<B> | DurablyBacked): void {
     if (this.#send === undefined) this.#send = [{ to, message }]
     else this.#send.push({ to, message })
   }
@@ -51,11 +51,11 @@ export class Outbox<B extends BatchRef> {
       this.#send === undefined &&
       log.length === 0
     this.#replicate = false
-    if (nothingElse) return replicate ? ONLY_REPLICATE : NOTHING_ASKED
+    if (nothingElse) return replicate ? ONLY_REPLICATE : NO_EFFECTS
     const effects: Effects<B> = {
       hardState: this.#hardState,
       log,
-      send: this.#send ?? NOTHING_ASKED.send,
+      send: this.#send ?? NO_EFFECTS.send,
       committed: this.#committed,
       roleChanged: this.#roleChanged,
       votersChanged: this.#votersChanged,
@@ -70,7 +70,7 @@ export class Outbox<B extends BatchRef> {
   }
 }
 
-const NOTHING_ASKED: Effects<never> = {
+const NO_EFFECTS: Effects<never> = {
   hardState: undefined,
   log: [],
   send: [],
@@ -80,4 +80,4 @@ const NOTHING_ASKED: Effects<never> = {
   replicate: false,
 }
 
-const ONLY_REPLICATE: Effects<never> = { ...NOTHING_ASKED, replicate: true }
+const ONLY_REPLICATE: Effects<never> = { ...NO_EFFECTS, replicate: true }

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
 import type { AppendRequest, BatchRef } from './messages.ts'
-import { APPEND, at, batch, kinds, Single, term } from './testing/single.ts'
+import { APPEND, at, batch, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Returns a replica whose log the leader of epoch 1 has committed up to offset 6. */
-function committedUpTo6({ suspect }: { readonly suspect: boolean }): Single {
-  const single = new Single({ suspect })
+function committedUpTo6({ suspect }: { readonly suspect: boolean }): SingleReplicaHarness {
+  const single = new SingleReplicaHarness({ suspect })
   single.receive(2, { ...APPEND, commit: at(1, 6) })
   assert.deepEqual(single.raft.commit, at(1, 6))
   return single
@@ -26,7 +26,7 @@ const shorter = (epoch: number): AppendRequest<BatchRef> => ({
 test("a suspect that holds more than survived the loss discards its log and converges on the leader's", () => {
   const epoch = 1_000_001
   const single = committedUpTo6({ suspect: true })
-  assert.deepEqual(kinds(single.receive(3, shorter(epoch))), ['mismatch to 3'])
+  assert.deepEqual(sentMessageKinds(single.receive(3, shorter(epoch))), ['mismatch to 3'])
   assert.deepEqual(single.raft.end, at(1, 0))
   const { starts: _, ...first } = shorter(epoch)
   single.receive(3, { ...first, prev: at(1, 0), starts: [], batches: [batch(0, 4)] })

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import { ACK, at, NOW, Single } from './testing/single.ts'
+import { ACK, at, NOW, SingleReplicaHarness } from './testing/single.ts'
 
 /** Both followers hold the whole log, and have not been sent the commit. */
-function leader(): Single {
-  const single = new Single().lead()
+function leader(): SingleReplicaHarness {
+  const single = new SingleReplicaHarness().lead()
   single.sync()
   for (const follower of [2, 3]) single.send(follower)
   for (const follower of [2, 3]) single.receive(follower, ACK)
@@ -15,7 +15,7 @@ function leader(): Single {
   return single
 }
 
-const CHANGES: Readonly<Record<string, (single: Single) => unknown>> = {
+const CHANGES: Readonly<Record<string, (single: SingleReplicaHarness) => unknown>> = {
   'an append': (single) => single.step({ kind: 'appended', end: at(2, 7) }),
   'a new log start': (single) => single.step({ kind: 'advance-log-start', offset: asOffset(3) }),
   'a confirmation round': (single) => single.receive(2, { ...ACK, suspect: true }),

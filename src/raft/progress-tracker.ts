@@ -6,9 +6,9 @@ import { assert } from '../base/assert.ts'
 import { type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import { NOTHING } from './durability.ts'
+import { EMPTY_LOG_POSITION } from './durability.ts'
 import type { AppendAck, AppendMismatch, BatchRef } from './messages.ts'
-import { Progress, type Suspicion } from './progress.ts'
+import { Progress, type SuspectProgress } from './progress.ts'
 import type { Replica } from './replica.ts'
 
 export class ProgressTracker<B extends BatchRef> {
@@ -130,18 +130,18 @@ export class ProgressTracker<B extends BatchRef> {
     if (follower === undefined) return
     follower.up()
     // The suspect may have been damaged again, so the confirmations for its previous return no longer count.
-    if (follower.suspicion !== undefined) follower.meetSuspect(++this.#round)
+    if (follower.suspicion !== undefined) follower.markSuspect(++this.#round)
   }
 
   acknowledged(node: NodeId, message: AppendAck): void {
     const follower = this.#followers.get(node)
     if (follower === undefined) return
     assert(comparePositions(message.durable, this.#replica.log.end) <= 0, () => `${node} acknowledges above the end`)
-    if (!follower.begun(message.begunBelow)) return
+    if (!follower.recordReset(message.begunBelow)) return
     follower.accepted(message.accepted)
     if (message.round > follower.round) follower.round = message.round
     if (message.suspect) {
-      this.#meet(follower, message)
+      this.#recordSuspectAck(follower, message)
       return
     }
     if (follower.suspicion !== undefined) {
@@ -152,8 +152,8 @@ export class ProgressTracker<B extends BatchRef> {
     follower.durable(message)
   }
 
-  #meet(follower: Progress, { durable, logStart }: AppendAck): void {
-    const suspicion = follower.suspicion ?? follower.meetSuspect(++this.#round)
+  #recordSuspectAck(follower: Progress, { durable, logStart }: AppendAck): void {
+    const suspicion = follower.suspicion ?? follower.markSuspect(++this.#round)
     if (comparePositions(durable, suspicion.match) > 0) {
       suspicion.match = durable
       // The suspect may have been too far behind to accept the last clear request, so send another.
@@ -170,7 +170,7 @@ export class ProgressTracker<B extends BatchRef> {
     if (isEmpty) {
       // The follower has lost its log, so treat this as a new return.
       follower.emptied()
-      if (follower.suspicion !== undefined) follower.meetSuspect(++this.#round)
+      if (follower.suspicion !== undefined) follower.markSuspect(++this.#round)
     }
     // Always handle an empty log, because that follower has forgotten the pending request and would send nothing else. A follower
     // that is down is probed when it is up again.
@@ -189,10 +189,10 @@ export class ProgressTracker<B extends BatchRef> {
    * - a majority of each set holds the commit without it; and
    * - it holds that commit too.
    */
-  clearances(): readonly Clearance[] {
+  healedSuspects(): readonly HealedSuspect[] {
     // No suspect has appeared in this epoch.
-    if (this.#round === 0) return NO_CLEARANCES
-    let found: Clearance[] | undefined
+    if (this.#round === 0) return NO_HEALED_SUSPECTS
+    let found: HealedSuspect[] | undefined
     for (const [node, { suspicion, isVoter }] of this.#followers) {
       if (suspicion === undefined || suspicion.cleared) continue
       const at = suspicion.confirmed ?? this.#confirmedWithout(node, suspicion)
@@ -205,7 +205,7 @@ export class ProgressTracker<B extends BatchRef> {
       found ??= []
       found.push({ node, at, round: suspicion.round })
     }
-    return found ?? NO_CLEARANCES
+    return found ?? NO_HEALED_SUSPECTS
   }
 
   /** Whether every voter of both sets, other than the suspect, has responded to `round` (law R5). */
@@ -216,9 +216,9 @@ export class ProgressTracker<B extends BatchRef> {
     return true
   }
 
-  #confirmedWithout(suspect: NodeId, { round }: Suspicion): Position | undefined {
+  #confirmedWithout(suspect: NodeId, { round }: SuspectProgress): Position | undefined {
     if (!this.hasSeenAllVoters(suspect, round)) return undefined
-    const matchOf = (node: NodeId): Position => (node === suspect ? NOTHING : this.#matchOf(node))
+    const matchOf = (node: NodeId): Position => (node === suspect ? EMPTY_LOG_POSITION : this.#matchOf(node))
     const at = this.#ownEpoch(this.voters.reachedByQuorum(matchOf, comparePositions))
     return at !== undefined && comparePositions(at, this.#replica.commit) >= 0 ? at : undefined
   }
@@ -240,7 +240,7 @@ export class ProgressTracker<B extends BatchRef> {
 
   get #ownMatch(): Position {
     const { durability, log } = this.#replica
-    return durability.acknowledgeable(this.epoch, log.end) ?? NOTHING
+    return durability.acknowledgeable(this.epoch, log.end) ?? EMPTY_LOG_POSITION
   }
 
   #ownEpoch(position: Position): Position | undefined {
@@ -249,12 +249,12 @@ export class ProgressTracker<B extends BatchRef> {
 }
 
 /** A suspect that is healed provided that it holds `at`. */
-export interface Clearance {
+export interface HealedSuspect {
   readonly node: NodeId
   readonly at: Position
   readonly round: number
 }
 
-const NO_CLEARANCES: readonly Clearance[] = []
+const NO_HEALED_SUSPECTS: readonly HealedSuspect[] = []
 
 const ascending = (a: Offset, b: Offset): number => a - b

@@ -23,10 +23,10 @@ test('an acknowledgement already in flight does not answer a probe that has not 
 
 test('a response from before a log reset is stale, unless the follower was down in between', () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
-  progress.begun(asOffset(4))
-  assert.equal(progress.begun(asOffset(0)), false)
+  progress.recordReset(asOffset(4))
+  assert.equal(progress.recordReset(asOffset(0)), false)
   progress.down()
-  assert.equal(progress.begun(asOffset(0)), true)
+  assert.equal(progress.recordReset(asOffset(0)), true)
 })
 
 test('a deferring follower is probed at the same position, and only after it is resumed', () => {
@@ -94,9 +94,9 @@ test('a mismatch counts only if it answers the pending request', () => {
 test("R10: a late message from a dead process does not make its successor's responses stale", () => {
   const progress = new Progress({ isVoter: true, up: true, next: at(1, 5) })
   progress.down()
-  assert.equal(progress.begun(asOffset(3)), true)
+  assert.equal(progress.recordReset(asOffset(3)), true)
   progress.up()
-  assert.equal(progress.begun(asOffset(0)), true)
-  assert.equal(progress.begun(asOffset(3)), true)
-  assert.equal(progress.begun(asOffset(0)), false, 'said before')
+  assert.equal(progress.recordReset(asOffset(0)), true)
+  assert.equal(progress.recordReset(asOffset(3)), true)
+  assert.equal(progress.recordReset(asOffset(0)), false, 'said before')
 })

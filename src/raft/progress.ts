@@ -7,7 +7,7 @@
 import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import { NOTHING } from './durability.ts'
+import { EMPTY_LOG_POSITION } from './durability.ts'
 import type { AppendAck } from './messages.ts'
 
 /**
@@ -27,14 +27,14 @@ export class Progress {
   /** The position to send from. Everything before it has been sent, or the follower already has it. */
   next: Position
   /**
-   * The position that the follower has verified in this epoch and made durable. `NOTHING` before its first acknowledgement and while
-   * it is a suspect.
+   * The position that the follower has verified in this epoch and made durable. `EMPTY_LOG_POSITION` before its first acknowledgement and
+   * while it is a suspect.
    */
-  match: Position = NOTHING
+  match: Position = EMPTY_LOG_POSITION
   /** In `probe` and `install`, the position of the outstanding request. Undefined if none has been sent. */
   waiting: Position | undefined
   /** The commit position sent with the last message. The follower applies it only up to the end of that message. */
-  commitSent: Position = NOTHING
+  commitSent: Position = EMPTY_LOG_POSITION
   logStartSent: Offset = asOffset(0)
   /** The follower's durable log start offset. */
   logStart: Offset = asOffset(0)
@@ -51,9 +51,9 @@ export class Progress {
    */
   begunBelow: Offset = asOffset(0)
   /** The highest `begunBelow` that the follower has reported since it was last unreachable. A response with a lower value is stale. */
-  #saidBegunBelow: Offset = asOffset(0)
+  #reportedBegunBelow: Offset = asOffset(0)
   /** Set from when the follower reports that it is a suspect until it reports that it is healed (law R5). */
-  suspicion: Suspicion | undefined
+  suspicion: SuspectProgress | undefined
 
   constructor(options: { readonly up: boolean; readonly next: Position; readonly isVoter: boolean }) {
     this.isVoter = options.isVoter
@@ -67,7 +67,7 @@ export class Progress {
 
   down(): void {
     this.state = 'down'
-    this.#saidBegunBelow = asOffset(0)
+    this.#reportedBegunBelow = asOffset(0)
     this.answered = false
     this.follows = false
     this.waiting = undefined
@@ -76,7 +76,7 @@ export class Progress {
   /** Probes from the end of the last message sent. The response shows whether the follower has it. */
   up(): void {
     // A late message from the follower's previous process must not make the new process's responses look stale.
-    this.#saidBegunBelow = asOffset(0)
+    this.#reportedBegunBelow = asOffset(0)
     this.probe(this.next)
   }
 
@@ -90,12 +90,12 @@ export class Progress {
     this.waiting = undefined
   }
 
-  sent(upTo: Position, { commit, logStart, round }: SentWith): void {
+  sent(upTo: Position, { commit, logStart, round }: SentAppendFields): void {
     if (this.state === 'install') {
       // An install carries neither the commit nor the round, so they must be sent afterwards.
       this.waiting = upTo
       this.next = upTo
-      this.commitSent = NOTHING
+      this.commitSent = EMPTY_LOG_POSITION
       this.roundSent = 0
       return
     }
@@ -121,12 +121,12 @@ export class Progress {
    * Records a reported log reset, which voids earlier acknowledgements (law R10). Returns false if the response predates the last
    * reset.
    */
-  begun(below: Offset): boolean {
-    if (below < this.#saidBegunBelow) return false
-    this.#saidBegunBelow = below
+  recordReset(below: Offset): boolean {
+    if (below < this.#reportedBegunBelow) return false
+    this.#reportedBegunBelow = below
     if (below > this.begunBelow) {
       this.begunBelow = below
-      this.match = NOTHING
+      this.match = EMPTY_LOG_POSITION
     }
     return true
   }
@@ -135,7 +135,7 @@ export class Progress {
   emptied(): void {
     this.begunBelow = asOffset(0)
     // A learner may have been deleted and created again within this epoch.
-    if (!this.isVoter) this.match = NOTHING
+    if (!this.isVoter) this.match = EMPTY_LOG_POSITION
   }
 
   /** Records the durable position and log start offset of a non-suspect follower. */
@@ -145,10 +145,10 @@ export class Progress {
   }
 
   /** Marks the follower as a suspect and voids its earlier acknowledgements (law R5). Confirmations count from `round` on. */
-  meetSuspect(round: number): Suspicion {
-    this.match = NOTHING
+  markSuspect(round: number): SuspectProgress {
+    this.match = EMPTY_LOG_POSITION
     this.logStart = asOffset(0)
-    this.suspicion = { round, match: NOTHING, logStart: asOffset(0), cleared: false }
+    this.suspicion = { round, match: EMPTY_LOG_POSITION, logStart: asOffset(0), cleared: false }
     return this.suspicion
   }
 
@@ -171,7 +171,7 @@ export class Progress {
 }
 
 /** The leader's state for healing a suspect after one of its returns (law R5). */
-export interface Suspicion {
+export interface SuspectProgress {
   /** Responses to this round or a later one were sent after the suspect returned. */
   readonly round: number
   /** The durable position that the suspect reports. */
@@ -179,11 +179,11 @@ export interface Suspicion {
   logStart: Offset
   /** For a learner: the first commit that was confirmed after its return. */
   confirmed?: Position
-  /** True once the suspect has been sent a `ClearRequest`. */
+  /** True once the suspect has been sent a `ClearSuspectRequest`. */
   cleared: boolean
 }
 
-export interface SentWith {
+export interface SentAppendFields {
   readonly commit: Position
   readonly logStart: Offset
   readonly round: number

@@ -6,13 +6,13 @@ import { asNodeId, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { Effects } from './events.ts'
 import type { AppendAck, BatchRef } from './messages.ts'
-import { ACK, APPEND, at, batch, INSTALL, kinds, NOW, Single, term } from './testing/single.ts'
+import { ACK, APPEND, at, batch, INSTALL, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
 const acks = ({ send }: Effects<BatchRef>): AppendAck[] =>
   send.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
 
 test('9.6: a leader that sends a pre-vote for a later term is considered lost, despite its late messages', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.step({ kind: 'leader-claim', leader: asNodeId(2), epoch: term(1), nowMs: NOW })
   const ask = (from: number, forTerm: number): boolean => {
     const { send } = single.receive(from, { kind: 'pre-vote', term: term(forTerm), end: at(1, 6) })
@@ -29,53 +29,53 @@ test('9.6: a leader that sends a pre-vote for a later term is considered lost, d
 })
 
 test('9.6: a pre-vote goes to the others; it is granted to a later term and a log that is not behind', () => {
-  assert.deepEqual(kinds(new Single().tick()), ['pre-vote to 2', 'pre-vote to 3'])
-  const granted = (single: Single, forTerm: number, end: Position): boolean => {
+  assert.deepEqual(sentMessageKinds(new SingleReplicaHarness().tick()), ['pre-vote to 2', 'pre-vote to 3'])
+  const granted = (single: SingleReplicaHarness, forTerm: number, end: Position): boolean => {
     const { send } = single.receive(2, { kind: 'pre-vote', term: term(forTerm), end })
     const [reply] = send
     assert.ok(reply?.message.kind === 'pre-vote-reply')
     return reply.message.granted
   }
-  assert.equal(granted(new Single(), 2, at(1, 6)), true)
-  assert.equal(granted(new Single(), 1, at(1, 6)), false, 'a term that is over')
-  assert.equal(granted(new Single(), 2, at(1, 5)), false, 'a log that is behind')
-  assert.equal(granted(new Single({ suspect: true }), 2, at(1, 9)), false, 'R5: a suspect voter')
-  const led = new Single()
+  assert.equal(granted(new SingleReplicaHarness(), 2, at(1, 6)), true)
+  assert.equal(granted(new SingleReplicaHarness(), 1, at(1, 6)), false, 'a term that is over')
+  assert.equal(granted(new SingleReplicaHarness(), 2, at(1, 5)), false, 'a log that is behind')
+  assert.equal(granted(new SingleReplicaHarness({ suspect: true }), 2, at(1, 9)), false, 'R5: a suspect voter')
+  const led = new SingleReplicaHarness()
   led.step({ kind: 'leader-claim', leader: asNodeId(3), epoch: term(1), nowMs: NOW })
   assert.equal(granted(led, 2, at(1, 9)), false, 'R8: there is a leader')
 })
 
 test("R2: vote requests wait until the candidate's own vote is durable, and are then sent once", () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const before = single.hardState
   single.campaign()
-  assert.deepEqual(kinds(single.durable(at(1, 6), before)), [])
-  assert.deepEqual(kinds(single.sync()), ['vote to 2', 'vote to 3'])
-  assert.deepEqual(kinds(single.sync()), [])
+  assert.deepEqual(sentMessageKinds(single.durable(at(1, 6), before)), [])
+  assert.deepEqual(sentMessageKinds(single.sync()), ['vote to 2', 'vote to 3'])
+  assert.deepEqual(sentMessageKinds(single.sync()), [])
 })
 
 test('R2: a vote request to a newly reachable voter also waits until the vote is durable', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.campaign()
   const up = { kind: 'peer-up', peer: asNodeId(2), nowMs: NOW } as const
-  assert.deepEqual(kinds(single.step(up)), [])
+  assert.deepEqual(sentMessageKinds(single.step(up)), [])
   single.sync()
-  assert.deepEqual(kinds(single.step(up)), ['vote to 2'])
+  assert.deepEqual(sentMessageKinds(single.step(up)), ['vote to 2'])
 })
 
 test('3.4: each election sends its own vote requests', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.campaign()
   single.sync()
   single.tick()
   const fields = { term: term(2), forTerm: term(3), granted: true }
   single.receive(2, { kind: 'pre-vote-reply', ...fields })
   assert.equal(single.raft.term, 3)
-  assert.deepEqual(kinds(single.sync()), ['vote to 2', 'vote to 3'])
+  assert.deepEqual(sentMessageKinds(single.sync()), ['vote to 2', 'vote to 3'])
 })
 
 test('R2: a sole voter becomes leader only once its own vote is durable', () => {
-  const single = new Single({ voters: 1 })
+  const single = new SingleReplicaHarness({ voters: 1 })
   const before = single.hardState
   single.tick()
   single.durable(at(1, 6), before)
@@ -89,7 +89,7 @@ test('R10: a new leader adopts the highest log start offset of its voters, and t
     [5, 3],
     [3, 5],
   ]) {
-    const single = new Single({ voters: 5 })
+    const single = new SingleReplicaHarness({ voters: 5 })
     single.campaign()
     single.sync()
     const [first, second] = starts
@@ -105,24 +105,24 @@ test('R10: a new leader adopts the highest log start offset of its voters, and t
 })
 
 test('a repeated vote request is answered again, immediately if the vote is durable', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const request = { kind: 'vote', term: term(2), end: at(1, 6), candidacy: 7 } as const
-  assert.deepEqual(kinds(single.receive(2, request)), [])
-  assert.deepEqual(kinds(single.sync()), ['vote-grant to 2'])
-  assert.deepEqual(kinds(single.receive(2, request)), ['vote-grant to 2'])
-  assert.deepEqual(kinds(single.receive(3, request)), ['vote-refusal to 3'])
+  assert.deepEqual(sentMessageKinds(single.receive(2, request)), [])
+  assert.deepEqual(sentMessageKinds(single.sync()), ['vote-grant to 2'])
+  assert.deepEqual(sentMessageKinds(single.receive(2, request)), ['vote-grant to 2'])
+  assert.deepEqual(sentMessageKinds(single.receive(3, request)), ['vote-refusal to 3'])
 })
 
 test('3.3: a vote request from an old term is refused', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, { kind: 'higher-term', term: term(5) })
   const request = { kind: 'vote', term: term(4), end: at(4, 6), candidacy: 7 } as const
-  assert.deepEqual(kinds(single.receive(2, request)), ['vote-refusal to 2'])
+  assert.deepEqual(sentMessageKinds(single.receive(2, request)), ['vote-refusal to 2'])
   assert.equal(single.hardState.votedFor, undefined)
 })
 
 test('3.4: the loser of an election follows the winner', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, APPEND)
   single.step({ kind: 'leader-unsupported', nowMs: NOW })
   single.campaign()
@@ -131,14 +131,14 @@ test('3.4: the loser of an election follows the winner', () => {
 })
 
 test('R2: a replica does not acknowledge in a term whose leader it has not heard from', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, APPEND)
   single.receive(2, { kind: 'higher-term', term: term(2) })
-  assert.deepEqual(kinds(single.sync()), [])
+  assert.deepEqual(sentMessageKinds(single.sync()), [])
 })
 
 test("R5: an acknowledgement carries the current leader's latest round, not an earlier leader's", () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const [first] = acks(single.receive(2, { ...APPEND, round: 5 }))
   assert.equal(first?.round, 5)
   const [late] = acks(single.receive(2, { ...APPEND, round: 3 }))
@@ -149,14 +149,14 @@ test("R5: an acknowledgement carries the current leader's latest round, not an e
 })
 
 test('R10: the log start offset advances only up to the commit', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const committed = { ...APPEND, batches: [batch(6, 8)], commit: at(1, 4), logStart: asOffset(5) }
   const { log } = single.receive(2, committed)
   assert.deepEqual(log.at(-1), { kind: 'advance-log-start', offset: 4 })
 })
 
 test("R1: a later local epoch is truncated where the leader's epoch continues", () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts })
   // No other replica has that epoch start, and the leader of epoch 3 has more records of epoch 1.
@@ -169,7 +169,7 @@ test("R1: a later local epoch is truncated where the leader's epoch continues", 
 })
 
 test('R1: an epoch start that is received twice is appended once', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   const message = { ...APPEND, term: term(2), starts }
   assert.deepEqual(single.receive(2, message).log, [{ kind: 'start-epoch', epoch: 2 }])
@@ -177,7 +177,7 @@ test('R1: an epoch start that is received twice is appended once', () => {
 })
 
 test('R2: a late message does not shrink the verified prefix', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, { ...APPEND, batches: [batch(6, 8)] })
   single.sync()
   const [late] = acks(single.receive(2, APPEND))
@@ -185,7 +185,7 @@ test('R2: a late message does not shrink the verified prefix', () => {
 })
 
 test('R10: an install at a position that the log holds only deletes records below it, and is acknowledged', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   assert.equal(acks(single.receive(2, APPEND)).length, 1)
   const effects = single.receive(2, INSTALL)
   assert.deepEqual(effects.log, [{ kind: 'advance-log-start', offset: 4 }])
@@ -194,7 +194,7 @@ test('R10: an install at a position that the log holds only deletes records belo
 })
 
 test('R2, R10: after an install, neither the old log nor the not yet durable new log is acknowledged', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts, batches: [batch(6, 50)] })
   single.sync()
@@ -214,27 +214,27 @@ test('R2, R10: after an install, neither the old log nor the not yet durable new
 test('R5: only its leader can clear a suspect, once the position is durable; healthy replicas ignore it', () => {
   const clear = { kind: 'clear', term: term(1), at: at(1, 8), round: 1 } as const
   const append = { ...APPEND, batches: [batch(6, 8)] }
-  const single = new Single({ suspect: true })
+  const single = new SingleReplicaHarness({ suspect: true })
   single.receive(2, append)
   assert.equal(single.receive(2, clear).hardState, undefined, 'it is not durable yet')
   single.sync()
   assert.equal(single.receive(3, clear).hardState, undefined, 'not its leader')
   const whole = { term: 1, votedFor: 2, suspect: false }
   assert.deepEqual(single.receive(2, clear).hardState, whole)
-  const other = new Single()
+  const other = new SingleReplicaHarness()
   other.receive(2, append)
   other.sync()
   assert.equal(other.receive(2, clear).hardState, undefined, 'its vote is still its own')
 })
 
 test('R9: a follower that learns of a commit has nothing to send', () => {
-  const { committed, replicate } = new Single().receive(2, { ...APPEND, commit: at(1, 4) })
+  const { committed, replicate } = new SingleReplicaHarness().receive(2, { ...APPEND, commit: at(1, 4) })
   assert.deepEqual(committed, at(1, 4))
   assert.equal(replicate, false)
 })
 
 test("R9: a commit completed by the leader's own sync is reported immediately", () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.send(2)
   assert.equal(single.receive(2, ACK).committed, undefined)
   const { committed, replicate } = single.sync()
@@ -243,7 +243,7 @@ test("R9: a commit completed by the leader's own sync is reported immediately", 
 })
 
 test('R5: the position that a leader records for a suspect never moves back', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.sync()
   single.send(2)
   const followers = (): unknown => single.raft.followers.get(asNodeId(2))?.suspicion
@@ -256,7 +256,7 @@ test('R5: the position that a leader records for a suspect never moves back', ()
 })
 
 test("R5: a follower's answered round never moves back", () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.send(2)
   single.receive(2, { ...ACK, round: 4 })
   single.receive(2, { ...ACK, round: 2 })
@@ -264,19 +264,19 @@ test("R5: a follower's answered round never moves back", () => {
 })
 
 test('R5: a suspect is cleared once it holds the commit that a majority confirmed, and not before', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.sync()
   for (const follower of [2, 3]) single.send(follower)
   single.receive(3, ACK)
   const behind = { ...ACK, suspect: true, durable: at(1, 3) }
-  assert.deepEqual(kinds(single.receive(2, behind)), [], 'nobody confirmed anything yet')
-  assert.deepEqual(kinds(single.receive(3, { ...ACK, round: 1 })), [], 'it does not hold that')
-  assert.deepEqual(kinds(single.receive(2, { ...behind, durable: at(2, 6) })), ['clear to 2'])
-  assert.deepEqual(kinds(single.receive(2, { ...behind, durable: at(2, 6) })), [], 'once')
+  assert.deepEqual(sentMessageKinds(single.receive(2, behind)), [], 'nobody confirmed anything yet')
+  assert.deepEqual(sentMessageKinds(single.receive(3, { ...ACK, round: 1 })), [], 'it does not hold that')
+  assert.deepEqual(sentMessageKinds(single.receive(2, { ...behind, durable: at(2, 6) })), ['clear to 2'])
+  assert.deepEqual(sentMessageKinds(single.receive(2, { ...behind, durable: at(2, 6) })), [], 'once')
 })
 
 test('a mismatch that does not answer the pending request changes nothing', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.send(2)
   const { next } = single.raft.followers.get(asNodeId(2))!
   const epochs = [{ epoch: term(1), start: asOffset(0) }]
@@ -288,7 +288,7 @@ test('a mismatch that does not answer the pending request changes nothing', () =
 })
 
 test('R8: a peer that becomes reachable makes a leaderless replica schedule an election', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.tick()
   assert.ok(single.raft.deadlineMs > NOW)
   single.up(2)

@@ -11,13 +11,13 @@ import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { Effects, InstallPlan, LocalBytes, LogOp, RaftEvent, SendPlan } from './events.ts'
+import type { Effects, InstallPlan, LocalLogBounds, LogOp, RaftEvent, SendPlan } from './events.ts'
 import type { ProgressTracker } from './progress-tracker.ts'
 import type { BatchRef } from './messages.ts'
 import type { Progress } from './progress.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
 import { type RaftRole, Roles } from './roles.ts'
-import { planFor, startOf } from './sending.ts'
+import { planNextSend, planInstallAtLocalStart } from './sending.ts'
 import type { RaftTiming } from './timing.ts'
 
 export type { RaftTiming } from './timing.ts'
@@ -104,7 +104,7 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#replica.log.end
   }
 
-  /** The log start offset. This replica's data on disk may start later (see `LocalBytes`). */
+  /** The log start offset. This replica's data on disk may start later (see `LocalLogBounds`). */
   get logStart(): Offset {
     return this.#replica.log.logStart
   }
@@ -143,25 +143,25 @@ export class Raft<B extends BatchRef = BatchRef> {
   }
 
   /** Plans the next message to a follower. `local` must be current, so call this again after reading the planned batches (law R10). */
-  nextFor(node: NodeId, local: LocalBytes): SendPlan | undefined {
+  nextFor(node: NodeId, local: LocalLogBounds): SendPlan | undefined {
     const tracker = this.#tracker
     const follower = tracker?.follower(node)
     if (tracker === undefined || follower === undefined) return undefined
     const { log, commit } = this.#replica
     const { round } = tracker
     const limit = tracker.sendLimit(node, follower)
-    return planFor(follower, { log, commit, limit, round, local })
+    return planNextSend(follower, { log, commit, limit, round, local })
   }
 
   /**
    * Plans an install for a follower that has the log but lacks the state machine snapshot for the records below the leader's local
    * start.
    */
-  startPlan(local: LocalBytes): InstallPlan {
+  startPlan(local: LocalLogBounds): InstallPlan {
     const { log, commit } = this.#replica
     // The receiver may be a learner, which gets no uncommitted epoch start.
     const first = log.epochs.entries[0]?.epoch ?? commit.epoch
-    return startOf({ log, local }, first > commit.epoch ? first : commit.epoch)
+    return planInstallAtLocalStart({ log, local }, first > commit.epoch ? first : commit.epoch)
   }
 
   /** Records that the driver sent the plan from `nextFor`, up to `upTo`. No event may be processed between the two calls. */

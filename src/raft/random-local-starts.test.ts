@@ -3,9 +3,9 @@
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
-import { asLocalStart, asOffset } from '../base/brand.ts'
+import { asLocalLogStartOffset, asOffset } from '../base/brand.ts'
 import { runSchedule } from './testing/schedule.ts'
-import type { Variant } from './testing/test-node.ts'
+import type { PlantedRaftBug } from './testing/test-node.ts'
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 60)
 const STEPS = 800
@@ -21,8 +21,8 @@ test(`${SEEDS} random schedules with different local starts are safe, and conver
   assert.ok(different > SEEDS / 4, `only ${different} ended with replicas apart`)
 })
 
-const planted: readonly Variant[] = [
-  { name: 'sends as if its bytes began where readers may', local: { localStart: asLocalStart(0) } },
+const planted: readonly PlantedRaftBug[] = [
+  { name: 'sends as if its bytes began where readers may', local: { localStart: asLocalLogStartOffset(0) } },
   {
     name: 'tells others where its own bytes begin',
     outgoing: ({ accepted }, _, message) =>

@@ -4,7 +4,7 @@
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { Cluster } from './testing/cluster.ts'
-import { type Variant } from './testing/test-node.ts'
+import { type PlantedRaftBug } from './testing/test-node.ts'
 import { Violation } from './testing/invariants.ts'
 import { randomOf, runSchedule } from './testing/schedule.ts'
 import * as scripts from './testing/scripts.ts'
@@ -41,7 +41,7 @@ test('a schedule is fully determined by its seed', () => {
 })
 
 /** Each planted bug, with the number of random schedules within which it must be found, or the script that finds it. */
-const planted: readonly { variant: Variant; within: number | ((cluster: Cluster) => void) }[] = [
+const planted: readonly { variant: PlantedRaftBug; within: number | ((cluster: Cluster) => void) }[] = [
   { variant: variants.promisesBeforeSync, within: 100 },
   { variant: variants.forgetsVotes, within: scripts.voterRestarts },
   { variant: variants.votesByOffset, within: 200 },
@@ -52,11 +52,11 @@ const planted: readonly { variant: Variant; within: number | ((cluster: Cluster)
   { variant: variants.acknowledgesLate, within: 100 },
   { variant: variants.acknowledgesLateVotesByDurableEnd, within: scripts.acknowledgedLate },
   { variant: variants.unnoticedDamage, within: 100 },
-  { variant: variants.clearsAtOnce, within: 300 },
-  { variant: variants.clearsByMajority, within: scripts.forgottenVote },
+  { variant: variants.healsSuspectImmediately, within: 300 },
+  { variant: variants.healsSuspectByMajority, within: scripts.forgottenVote },
   { variant: variants.continuesAcrossTombstones, within: 200 },
-  { variant: variants.beginsAnewInAnyCase, within: 300 },
-  { variant: variants.grantsNameNoCandidacy, within: scripts.forgottenCandidacy },
+  { variant: variants.resetsLogUnconditionally, within: 300 },
+  { variant: variants.countsVotesOfOldCandidacy, within: scripts.forgottenCandidacy },
 ]
 
 for (const { variant, within } of planted) {

@@ -12,7 +12,7 @@ export function mayDeleteReplica(logEnd: Position, epoch: LeaderEpoch): boolean 
   return logEnd.epoch <= epoch
 }
 
-export interface Removal {
+export interface ReplicaRemoval {
   readonly self: NodeId
   /** The committed epoch whose configuration excludes this replica (see `mayDeleteReplica`). */
   readonly epoch: LeaderEpoch
@@ -25,7 +25,7 @@ export interface Removal {
  * candidate that has not heard of the removal, and the term from acknowledging such a leader's entries. Its vote in that term is
  * marked as used.
  */
-export function tombstoneOf({ self, epoch, hardState }: Removal): HardState {
+export function replicaTombstoneOf({ self, epoch, hardState }: ReplicaRemoval): HardState {
   // A log ends at or above (epoch, 0) exactly if it ends at or above that epoch's start.
   const start = { epoch, offset: asOffset(0) }
   const earlier = hardState?.floor

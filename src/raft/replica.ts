@@ -5,7 +5,7 @@ import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import { Durability, type HardState } from './durability.ts'
+import { DurableStateTracker, type HardState } from './durability.ts'
 import type { InstallPoint } from './events.ts'
 import { LogView, type LogShape } from './log-view.ts'
 import type { BatchRef } from './messages.ts'
@@ -26,7 +26,7 @@ export interface ReplicaOptions {
 export class Replica<B extends BatchRef> {
   readonly self: NodeId
   readonly log: LogView<B>
-  readonly durability: Durability
+  readonly durability: DurableStateTracker
   readonly out = new Outbox<B>()
   readonly #directoryId: string
   #hardState: HardState
@@ -37,7 +37,7 @@ export class Replica<B extends BatchRef> {
     this.self = self
     this.#directoryId = directoryId
     this.log = new LogView(log, voters)
-    this.durability = new Durability({ log: log.end, logStart: log.logStart, hardState })
+    this.durability = new DurableStateTracker({ log: log.end, logStart: log.logStart, hardState })
     this.#hardState = hardState
     // Only committed records are ever deleted locally, so everything below the local start is committed.
     this.#commit = this.log.before(asOffset(log.localStart))
@@ -100,7 +100,7 @@ export class Replica<B extends BatchRef> {
     this.out.hardState(state)
   }
 
-  /** Advances the commit position. It never moves back, except in `beginAnew`. */
+  /** Advances the commit position. It never moves back, except in `resetLog`. */
   setCommit(to: Position): void {
     if (comparePositions(to, this.#commit) <= 0) return
     assert(comparePositions(to, this.log.end) <= 0, () => `commit ${to.epoch}, ${to.offset} above the end`)
@@ -122,7 +122,7 @@ export class Replica<B extends BatchRef> {
   }
 
   /** Replaces the log with an empty one (law R10). Discarded committed entries exist on other replicas and will be replicated again. */
-  beginAnew(point: InstallPoint): void {
+  resetLog(point: InstallPoint): void {
     this.log.install(point)
     this.durability.replaced()
     const first = this.log.before(point.begin)

@@ -6,16 +6,16 @@ import { asNodeId, asOffset } from '../base/brand.ts'
 import type { Effects } from './events.ts'
 import type { BatchRef } from './messages.ts'
 import { TIMING } from './testing/test-node.ts'
-import { ACK, APPEND, at, kinds, NOW, Single, term } from './testing/single.ts'
+import { ACK, APPEND, at, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
-const claim = (single: Single, leader: number, epoch = 1): Effects<BatchRef> =>
+const claim = (single: SingleReplicaHarness, leader: number, epoch = 1): Effects<BatchRef> =>
   single.step({ kind: 'leader-claim', leader: asNodeId(leader), epoch: term(epoch), nowMs: NOW })
 
 const reply = (forTerm: number) =>
   ({ kind: 'pre-vote-reply', term: term(1), forTerm: term(forTerm), granted: true }) as const
 
 test('R9: a leader is established once it commits its own epoch, and reports that once', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   assert.equal(single.raft.established, false)
   single.send(2)
   single.receive(2, ACK)
@@ -23,22 +23,22 @@ test('R9: a leader is established once it commits its own epoch, and reports tha
   assert.equal(single.sync().roleChanged, true)
   assert.equal(single.raft.established, true)
   assert.equal(single.sync().roleChanged, false)
-  const follower = new Single()
+  const follower = new SingleReplicaHarness()
   follower.receive(2, { ...APPEND, commit: at(1, 6) })
   assert.deepEqual(follower.raft.commit, at(1, 6))
   assert.equal(follower.raft.established, false)
 })
 
 test('a tick before the deadline does nothing', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, APPEND)
   const { deadlineMs } = single.raft
-  assert.deepEqual(kinds(single.step({ kind: 'tick', nowMs: deadlineMs - 1 })), [])
+  assert.deepEqual(sentMessageKinds(single.step({ kind: 'tick', nowMs: deadlineMs - 1 })), [])
   assert.equal(single.raft.role, 'follower')
 })
 
 test('a candidate waits with a finite deadline for its vote to be durable; after its requests, it retries', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.campaign()
   const { deadlineMs } = single.raft
   assert.ok(deadlineMs > NOW)
@@ -51,13 +51,13 @@ test('a candidate waits with a finite deadline for its vote to be durable; after
 })
 
 test('R7: a non-voter does not campaign', () => {
-  const observer = new Single({ self: 9 })
-  assert.deepEqual(kinds(observer.tick()), [])
+  const observer = new SingleReplicaHarness({ self: 9 })
+  assert.deepEqual(sentMessageKinds(observer.tick()), [])
   assert.equal(observer.raft.role, 'follower')
 })
 
 test('R8: a leader that does not announce its epoch in time is considered lost', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, APPEND)
   assert.equal(single.raft.leader, 2)
   assert.equal(single.raft.deadlineMs, NOW + TIMING.claimMs)
@@ -67,7 +67,7 @@ test('R8: a leader that does not announce its epoch in time is considered lost',
 
 test('R8: an unreachable leader does not suppress elections, even if it announced its epoch', () => {
   for (const heard of ['append', 'claim']) {
-    const single = new Single({ up: false })
+    const single = new SingleReplicaHarness({ up: false })
     if (heard === 'append') single.receive(2, APPEND)
     else claim(single, 2)
     assert.equal(single.raft.leader, undefined)
@@ -76,18 +76,18 @@ test('R8: an unreachable leader does not suppress elections, even if it announce
 })
 
 test('9.6: an election starts only after a majority grants the pre-vote, and only if the replica may campaign', () => {
-  const unasked = new Single()
+  const unasked = new SingleReplicaHarness()
   for (const from of [2, 3]) unasked.receive(from, reply(2))
   assert.equal(unasked.raft.role, 'follower')
-  const other = new Single()
+  const other = new SingleReplicaHarness()
   other.tick()
   for (const from of [2, 3]) other.receive(from, reply(3))
   assert.equal(other.raft.role, 'pre-candidate', 'they answered something else')
-  const few = new Single({ voters: 5 })
+  const few = new SingleReplicaHarness({ voters: 5 })
   few.tick()
   few.receive(2, reply(2))
   assert.equal(few.raft.role, 'pre-candidate', 'two of five')
-  const unfit = new Single()
+  const unfit = new SingleReplicaHarness()
   unfit.tick()
   unfit.step({ kind: 'fitness', fit: false })
   unfit.receive(2, reply(2))
@@ -95,7 +95,7 @@ test('9.6: an election starts only after a majority grants the pre-vote, and onl
 })
 
 test('3.10: after TimeoutNow, a replica drops its leader and retries if the election fails', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   claim(single, 2)
   assert.equal(single.raft.deadlineMs, Infinity)
   single.receive(3, { kind: 'timeout-now', term: term(1) })
@@ -107,7 +107,7 @@ test('3.10: after TimeoutNow, a replica drops its leader and retries if the elec
 })
 
 test('a replica that votes for another abandons its own election and waits for the result', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.tick()
   assert.equal(single.raft.role, 'pre-candidate')
   // A peer that becomes reachable makes its election due immediately.
@@ -119,7 +119,7 @@ test('a replica that votes for another abandons its own election and waits for t
 })
 
 test('an event that repeats known information changes no role', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   assert.equal(claim(single, 2).roleChanged, true)
   assert.equal(claim(single, 2).roleChanged, false)
   assert.equal(single.receive(2, APPEND).roleChanged, false)
@@ -127,7 +127,7 @@ test('an event that repeats known information changes no role', () => {
 })
 
 test('R8: a leader ignores its own announcements and never considers itself lost', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   claim(single, 1, 2)
   assert.equal(single.raft.role, 'leader')
   single.step({ kind: 'leader-unsupported', nowMs: NOW })
@@ -137,7 +137,7 @@ test('R8: a leader ignores its own announcements and never considers itself lost
 })
 
 test('R7: a node outside the configuration changes nothing by coming up, but is followed if it leads', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.tick()
   const { deadlineMs } = single.raft
   single.up(9)
@@ -147,7 +147,7 @@ test('R7: a node outside the configuration changes nothing by coming up, but is 
 })
 
 test('R8: losing a peer other than the leader does not affect the leader', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   claim(single, 2)
   single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
   assert.equal(single.raft.leader, 2)
@@ -156,7 +156,7 @@ test('R8: losing a peer other than the leader does not affect the leader', () =>
 })
 
 test('3.3: messages from an earlier term are ignored', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.campaign()
   single.sync()
   const { candidacy } = single
@@ -167,7 +167,7 @@ test('3.3: messages from an earlier term are ignored', () => {
 })
 
 test('R9: an acknowledgement that establishes the leader reports a role change once', () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.sync()
   single.send(2)
   assert.equal(single.receive(2, ACK).roleChanged, true)
@@ -175,7 +175,7 @@ test('R9: an acknowledgement that establishes the leader reports a role change o
 })
 
 test('3.3: the leader of one term may also lead a later one', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, APPEND)
   single.receive(2, { ...APPEND, term: term(2) })
   assert.equal(single.raft.term, 2)
@@ -183,7 +183,7 @@ test('3.3: the leader of one term may also lead a later one', () => {
 })
 
 test('R8: an ineligible replica does not campaign, even after TimeoutNow', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   claim(single, 2)
   single.step({ kind: 'fitness', fit: false })
   single.receive(2, { kind: 'timeout-now', term: term(1) })
@@ -191,7 +191,7 @@ test('R8: an ineligible replica does not campaign, even after TimeoutNow', () =>
 })
 
 test('a won election does not increase the backoff of the next one', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   for (let tries = 0; tries < 3; tries++) single.tick()
   single.lead()
   single.receive(2, { kind: 'higher-term', term: term(3) })
@@ -201,18 +201,18 @@ test('a won election does not increase the backoff of the next one', () => {
 })
 
 /** Reports the replica's last saved state as durable at `nowMs`. */
-const durableAt = (single: Single, nowMs: number): Effects<BatchRef> => {
+const durableAt = (single: SingleReplicaHarness, nowMs: number): Effects<BatchRef> => {
   const { end: log, logStart } = single.raft
   return single.step({ kind: 'durable', log, logStart, hardState: single.hardState, nowMs })
 }
 
 test('a voter does not campaign while its vote is not durable; its timeout starts when the vote is sent', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, { kind: 'vote', term: term(2), end: at(1, 6), candidacy: 7 })
-  assert.deepEqual(kinds(single.tick()), [])
+  assert.deepEqual(sentMessageKinds(single.tick()), [])
   assert.equal(single.raft.role, 'follower', 'another attempt would wait for the same disk')
   const late = single.raft.deadlineMs - 1
-  assert.deepEqual(kinds(durableAt(single, late)), ['vote-grant to 2'])
+  assert.deepEqual(sentMessageKinds(durableAt(single, late)), ['vote-grant to 2'])
   assert.equal(single.raft.deadlineMs, late + 2 * TIMING.retryMs)
   durableAt(single, late + 1)
   assert.equal(single.raft.deadlineMs, late + 2 * TIMING.retryMs, 'nothing was said now')
@@ -221,17 +221,17 @@ test('a voter does not campaign while its vote is not durable; its timeout start
 })
 
 test("a candidate's timeout starts when its vote requests are sent", () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.campaign()
   const late = single.raft.deadlineMs - 1
-  assert.deepEqual(kinds(durableAt(single, late)), ['vote to 2', 'vote to 3'])
+  assert.deepEqual(sentMessageKinds(durableAt(single, late)), ['vote to 2', 'vote to 3'])
   assert.equal(single.raft.deadlineMs, late + 2 * TIMING.retryMs)
   durableAt(single, late + 1)
   assert.equal(single.raft.deadlineMs, late + 2 * TIMING.retryMs, 'nothing was asked now')
 })
 
 test('R8: a replica that may not campaign drops an unannounced leader as soon as the others do', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.step({ kind: 'fitness', fit: false })
   single.receive(2, APPEND)
   const ask = { kind: 'pre-vote', term: term(2), end: at(1, 6) } as const
@@ -248,7 +248,7 @@ test('R8: a replica that may not campaign drops an unannounced leader as soon as
 })
 
 test('R8: a replica that was long ineligible campaigns soon after it recovers, without extra backoff', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.step({ kind: 'fitness', fit: false })
   for (let i = 0; i < 6; i++) single.tick()
   const nowMs = single.raft.deadlineMs

@@ -129,7 +129,7 @@ export class Roles<B extends BatchRef> {
       const exit = this.#asLeader.tick(nowMs)
       if (exit?.kind === 'campaign') this.#campaignFor(exit.voters, nowMs)
       else if (exit !== undefined) this.#becomeFollower(this.#term, undefined, nowMs)
-    } else if (this.#elections.grants || (this.#role === 'candidate' && !this.#elections.requested)) {
+    } else if (this.#elections.hasPendingVote || (this.#role === 'candidate' && !this.#elections.requested)) {
       // A vote is not durable yet: another election would only wait for the same disk.
       this.#timer.retry(nowMs)
     } else {
@@ -138,7 +138,7 @@ export class Roles<B extends BatchRef> {
   }
 
   durable(nowMs: number): void {
-    const hasSaid = this.#elections.sayGrant()
+    const hasSaid = this.#elections.sendPendingVote()
     const hasAsked = this.#role === 'candidate' && this.#elections.requestVotes()
     if ((hasSaid || hasAsked) && this.#leader === undefined) {
       this.#timer.voted(nowMs)
@@ -167,7 +167,7 @@ export class Roles<B extends BatchRef> {
   }
 
   #preVote(nowMs: number): void {
-    if (this.#fit) this.#timer.again(nowMs)
+    if (this.#fit) this.#timer.backOff(nowMs)
     // No election is attempted, so do not back off. The replica should campaign soon after it is eligible again.
     else this.#timer.retry(nowMs)
     // The presumed leader never announced its epoch. Drop it so that others can get this replica's pre-vote, even if it cannot
@@ -192,7 +192,7 @@ export class Roles<B extends BatchRef> {
 
   /** Becomes a candidate. The vote requests are sent once its own vote is durable (law R2). */
   #campaign(nowMs: number): void {
-    this.#elections.stand()
+    this.#elections.startElection()
     this.#follower.newTerm()
     this.#setRole('candidate')
     this.#setLeader(undefined)
@@ -225,7 +225,7 @@ export class Roles<B extends BatchRef> {
     const hasLeader = this.#role === 'leader' || this.#follower.leader !== undefined
     if (!this.#elections.answerVote(from, message, hasLeader)) return
     this.#setRole('follower')
-    this.#timer.again(nowMs)
+    this.#timer.backOff(nowMs)
   }
 
   #onVoteGrant(from: NodeId, message: VoteGrant, nowMs: number): void {
@@ -254,7 +254,7 @@ export class Roles<B extends BatchRef> {
       nowMs,
     })
     log.startEpoch(this.#term, voters.equals(log.voters) ? undefined : voters)
-    this.#timer.rest()
+    this.#timer.stop()
     this.#replica.out.replicate()
   }
 
@@ -276,7 +276,7 @@ export class Roles<B extends BatchRef> {
     if (leader !== undefined) this.#follower.ledBy(leader)
     const up = leader !== undefined && this.#up.has(leader)
     this.#setLeader(up ? leader : undefined)
-    if (up && claimed) this.#timer.rest()
+    if (up && claimed) this.#timer.stop()
     else if (up) this.#timer.expectClaim(nowMs)
     else this.#timer.retry(nowMs)
   }
@@ -287,7 +287,7 @@ export class Roles<B extends BatchRef> {
     const { hardState } = this.#replica
     this.#setRole('follower')
     this.#replica.saveHardState({ ...hardState, suspect: true })
-    this.#follower.forgetLog()
+    this.#follower.discardLog()
   }
 
   /**
@@ -348,7 +348,7 @@ export class Roles<B extends BatchRef> {
     this.#up.add(peer)
     if (this.#asLeader !== undefined) return this.#asLeader.peerUp(peer)
     if (!this.#replica.voters.has(peer)) return
-    if (this.#role === 'candidate') this.#elections.askVote(peer)
+    if (this.#role === 'candidate') this.#elections.sendVoteRequest(peer)
     else if (this.#leader === undefined) this.#timer.wait(nowMs)
   }
 

@@ -3,25 +3,25 @@
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import type { InstallPlan, LocalBytes, SendPlan } from './events.ts'
-import { type LogView, NO_STARTS } from './log-view.ts'
+import type { InstallPlan, LocalLogBounds, SendPlan } from './events.ts'
+import { type LogView, NO_EPOCH_STARTS } from './log-view.ts'
 import type { BatchRef } from './messages.ts'
 import type { Progress } from './progress.ts'
 
-export interface LeadersState<B extends BatchRef> {
+export interface LeaderSendState<B extends BatchRef> {
   readonly log: LogView<B>
   readonly commit: Position
   /** The highest position that may be sent: the log end or the commit (see `ProgressTracker.sendLimit`). */
   readonly limit: Position
   readonly round: number
-  readonly local: LocalBytes
+  readonly local: LocalLogBounds
 }
 
 /**
  * Returns undefined if there is nothing to send now. A follower that has fallen behind retention or tombstone removal is switched to
  * `install`.
  */
-export function planFor<B extends BatchRef>(follower: Progress, leader: LeadersState<B>): SendPlan | undefined {
+export function planNextSend<B extends BatchRef>(follower: Progress, leader: LeaderSendState<B>): SendPlan | undefined {
   switch (follower.state) {
     case 'down':
     case 'deferred':
@@ -32,13 +32,13 @@ export function planFor<B extends BatchRef>(follower: Progress, leader: LeadersS
       return follower.waiting === undefined ? append(follower, leader, true) : undefined
     case 'stream': {
       const ask = follower.roundSent < leader.round
-      if (!ask && !hasNews(follower, leader)) return undefined
+      if (!ask && !hasUnsent(follower, leader)) return undefined
       return append(follower, leader, ask)
     }
   }
 }
 
-function hasNews<B extends BatchRef>(follower: Progress, { log, commit, limit }: LeadersState<B>): boolean {
+function hasUnsent<B extends BatchRef>(follower: Progress, { log, commit, limit }: LeaderSendState<B>): boolean {
   return (
     comparePositions(follower.next, limit) < 0 ||
     comparePositions(follower.commitSent, commit) < 0 ||
@@ -46,16 +46,20 @@ function hasNews<B extends BatchRef>(follower: Progress, { log, commit, limit }:
   )
 }
 
-function append<B extends BatchRef>(follower: Progress, leader: LeadersState<B>, probe: boolean): SendPlan | undefined {
+function append<B extends BatchRef>(
+  follower: Progress,
+  leader: LeaderSendState<B>,
+  probe: boolean,
+): SendPlan | undefined {
   const { log, limit } = leader
   const prev = follower.next
-  if (prev.offset < beginOf(leader) || !log.holds(prev) || lacksTombstones(follower, leader)) {
+  if (prev.offset < firstSendableOffset(leader) || !log.holds(prev) || lacksTombstones(follower, leader)) {
     follower.mustInstall()
     return install(leader)
   }
   const from = prev.offset
   if (comparePositions(prev, limit) >= 0) {
-    return { kind: 'append', prev, starts: NO_STARTS, from, below: from, probe }
+    return { kind: 'append', prev, starts: NO_EPOCH_STARTS, from, below: from, probe }
   }
   const starts = log.startsAfter(prev, limit.epoch)
   const epoch = starts.at(-1)?.epoch ?? prev.epoch
@@ -69,32 +73,32 @@ function append<B extends BatchRef>(follower: Progress, leader: LeadersState<B>,
  */
 function lacksTombstones<B extends BatchRef>(
   { next, begunBelow }: Progress,
-  { local: { tombstonesRemovedBelow } }: LeadersState<B>,
+  { local: { tombstonesRemovedBelow } }: LeaderSendState<B>,
 ): boolean {
   return next.offset < tombstonesRemovedBelow && begunBelow < tombstonesRemovedBelow
 }
 
-function install<B extends BatchRef>(leader: LeadersState<B>): InstallPlan | undefined {
+function install<B extends BatchRef>(leader: LeaderSendState<B>): InstallPlan | undefined {
   const { log, limit } = leader
   // An install needs an epoch start, and none may be sent yet.
   if (limit.epoch < log.epochs.entries[0]!.epoch) return undefined
-  const plan = startOf(leader, limit.epoch)
+  const plan = planInstallAtLocalStart(leader, limit.epoch)
   const { tombstonesRemovedBelow } = plan
   if (tombstonesRemovedBelow <= plan.begin) return plan
   return { ...plan, keep: leader.log.before(tombstonesRemovedBelow) }
 }
 
-type Beginning<B extends BatchRef> = Pick<LeadersState<B>, 'log' | 'local'>
+type Beginning<B extends BatchRef> = Pick<LeaderSendState<B>, 'log' | 'local'>
 
 /** The first offset that the leader can send. Storage may not have applied the latest log start offset yet, hence the maximum. */
-const beginOf = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
+const firstSendableOffset = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
   asOffset(Math.max(log.logStart, local.localStart))
 
 /** Plans an install at the first offset that the leader can send. A follower whose log holds that position keeps its log. */
-export function startOf<B extends BatchRef>(leader: Beginning<B>, epochMax: LeaderEpoch): InstallPlan {
+export function planInstallAtLocalStart<B extends BatchRef>(leader: Beginning<B>, epochMax: LeaderEpoch): InstallPlan {
   const { logStart, epochs: table } = leader.log
   const { tombstonesRemovedBelow } = leader.local
-  const begin = beginOf(leader)
+  const begin = firstSendableOffset(leader)
   const epochs = table.entries.filter(({ epoch, start }) => start <= begin && epoch <= epochMax)
   const last = epochs.at(-1)
   assert(last !== undefined, 'a leader without an epoch')

@@ -8,22 +8,22 @@ import { Cluster } from './testing/cluster.ts'
 import { randomOf } from './testing/schedule.ts'
 import {
   acknowledgedLate,
-  crashSeen,
+  crashAndNotifyPeers,
   deliverAll,
   figure37,
   forgottenCandidacy,
   forgottenVote,
   lead,
-  ledByFirst,
+  electFirstNode,
   voterRestarts,
 } from './testing/scripts.ts'
 import { at } from './testing/single.ts'
 
-const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
+const three = (): Cluster => electFirstNode(new Cluster({ voters: 3 }))
 
 /** Damages and restarts a node. The other nodes notice the restart. */
 function damaged(cluster: Cluster, id: number): void {
-  crashSeen(cluster, id)
+  crashAndNotifyPeers(cluster, id)
   cluster.damage(id)
   cluster.start(id)
 }
@@ -98,7 +98,7 @@ test('R5: healing a suspect, message by message', () => {
 test('R5: a suspect replica neither votes nor campaigns', () => {
   const cluster = three()
   damaged(cluster, 3)
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   cluster.connect(2, 3)
   for (let i = 0; i < 3; i++) {
     cluster.tick(2)
@@ -216,7 +216,7 @@ test('R5: a vote for a forgotten candidacy does not count for the next one', () 
 })
 
 test('R5: two suspects among five voters both heal once all voters respond', () => {
-  const cluster = ledByFirst(new Cluster({ voters: 5 }))
+  const cluster = electFirstNode(new Cluster({ voters: 5 }))
   cluster.append(1, 2)
   cluster.settle()
   damaged(cluster, 4)
@@ -235,7 +235,7 @@ test('R5: a healed replica cannot vote again in the term in which it was healed'
   cluster.settle()
   assert.equal(cluster.node(3).durable.hardState.votedFor, 1)
   // A restart does not free the vote either.
-  crashSeen(cluster, 3)
+  crashAndNotifyPeers(cluster, 3)
   cluster.start(3)
   const message = { kind: 'vote', term: asLeaderEpoch(1), end: at(1, 99), candidacy: 1 } as const
   const from = cluster.node(2).id
@@ -248,7 +248,7 @@ test('R5: a healed replica cannot vote again in the term in which it was healed'
 })
 
 test('R5: a replica that is damaged again must be confirmed again', () => {
-  const cluster = ledByFirst(new Cluster({ voters: 5 }))
+  const cluster = electFirstNode(new Cluster({ voters: 5 }))
   cluster.cut(1, 5)
   damaged(cluster, 4)
   cluster.connect(1, 4)
@@ -296,7 +296,7 @@ test('R5: a leader does not transfer leadership to a suspect', () => {
   assert.equal(cluster.core(1).acceptsAppends, true)
 })
 
-/** Node 3 was damaged and has caught up. Its `ClearRequest` is in flight. */
+/** Node 3 was damaged and has caught up. Its `ClearSuspectRequest` is in flight. */
 function aboutToBeTold(): Cluster {
   const cluster = three()
   cluster.append(1)
@@ -328,7 +328,7 @@ test('R5: the clear request is resent to a suspect that loses its log again befo
   assert.deepEqual(cluster.node(3).durable.end, cluster.core(1).end)
 })
 
-/** Node 3 has received its `ClearRequest`, but the change is not durable yet. */
+/** Node 3 has received its `ClearSuspectRequest`, but the change is not durable yet. */
 function cleared(): Cluster {
   const cluster = three()
   damaged(cluster, 3)
@@ -433,7 +433,7 @@ test('R5: the round in which a log was discarded in one term does not affect the
   }
   cluster.distrust(3)
   cluster.sync(3)
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   cluster.start(1)
   cluster.connect(1, 2)
   cluster.cut(2, 3)

@@ -6,15 +6,15 @@ import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import type { InstallRequest } from './messages.ts'
 import { Cluster } from './testing/cluster.ts'
-import { crashSeen, deliverAll, ledByFirst } from './testing/scripts.ts'
-import { ACK, APPEND, at, kinds, NOW, Single, term } from './testing/single.ts'
+import { crashAndNotifyPeers, deliverAll, electFirstNode } from './testing/scripts.ts'
+import { ACK, APPEND, at, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** The offset of batch v7, the tombstone of key 1. */
 const TOMBSTONE = asOffset(12)
 
 /** Node 3 holds only v1 to v3. The leader, node 1, has compacted away v1 and its tombstone v7. */
 function behind(): Cluster {
-  const cluster = ledByFirst(new Cluster({ voters: 3 }))
+  const cluster = electFirstNode(new Cluster({ voters: 3 }))
   cluster.append(1, 3)
   cluster.settle()
   cluster.cut(1, 3)
@@ -51,7 +51,7 @@ test('a follower that ends below the removed tombstones is reset, message by mes
 })
 
 test('a follower that holds the tombstones keeps its log', () => {
-  const cluster = ledByFirst(new Cluster({ voters: 3 }))
+  const cluster = electFirstNode(new Cluster({ voters: 3 }))
   cluster.append(1, 8)
   cluster.settle()
   cluster.compact(1, asOffset(0))
@@ -73,7 +73,7 @@ test('the old log counts until the new one is durable, so a crash in between cau
   deliverAll(cluster, { to: 3 })
   assert.equal(cluster.core(3).end.offset, 0)
   assert.deepEqual(cluster.inFlight({ from: 3 }), [])
-  crashSeen(cluster, 3)
+  crashAndNotifyPeers(cluster, 3)
   cluster.start(3)
   assert.equal(cluster.core(3).end.offset, 6)
   cluster.connect(1, 3)
@@ -118,7 +118,7 @@ test('a crash after a reset loses only what was not durable', () => {
   // The next batch is lost in the crash.
   cluster.pump(1, { messages: 1, batches: 1 })
   deliverAll(cluster, { to: 3 })
-  crashSeen(cluster, 3)
+  crashAndNotifyPeers(cluster, 3)
   cluster.start(3)
   cluster.connect(1, 3)
   cluster.trace.length = 0
@@ -147,7 +147,7 @@ test('R5: a reset follower that then loses all its state is reset again', () => 
   cluster.connect(1, 3)
   cluster.settle()
   cluster.connect(2, 3)
-  crashSeen(cluster, 3)
+  crashAndNotifyPeers(cluster, 3)
   cluster.damage(3)
   cluster.start(3)
   cluster.connectAll()
@@ -171,7 +171,7 @@ const INSTALL: InstallRequest = {
 }
 
 test('a follower reports a reset only once it is durable, and its commit is reset too', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, { ...APPEND, commit: at(1, 4) })
   assert.deepEqual(single.raft.commit, at(1, 4))
   const { log, send } = single.receive(2, INSTALL)
@@ -182,22 +182,22 @@ test('a follower reports a reset only once it is durable, and its commit is rese
   assert.deepEqual(send, [])
   assert.deepEqual(single.raft.commit, { epoch: -1, offset: 0 })
   const synced = single.sync()
-  assert.deepEqual(kinds(synced), ['ack to 2'])
+  assert.deepEqual(sentMessageKinds(synced), ['ack to 2'])
   const ack = synced.send[0]!.message
   assert.ok(ack.kind === 'ack' && ack.begunBelow === 8)
 })
 
 test('a repeated install from the same leader does not reset the log again', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, INSTALL)
   single.sync()
   const again = single.receive(2, INSTALL)
   assert.deepEqual(again.log, [])
-  assert.deepEqual(kinds(again), ['ack to 2'])
+  assert.deepEqual(sentMessageKinds(again), ['ack to 2'])
 })
 
 test('a second install resets the log again if retention has passed the follower meanwhile', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, INSTALL)
   single.sync()
   const passed = { ...INSTALL, logStart: asOffset(20), begin: asOffset(20), keep: at(1, 20) }
@@ -210,7 +210,7 @@ test('a second install resets the log again if retention has passed the follower
 })
 
 test('a log that holds the `keep` position is kept, and acknowledged', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const { log, send } = single.receive(2, { ...INSTALL, keep: at(1, 6) })
   assert.deepEqual(log, [])
   const ack = send[0]!.message
@@ -219,12 +219,12 @@ test('a log that holds the `keep` position is kept, and acknowledged', () => {
 })
 
 test('an install does not undo a local deletion: the follower reports its log start offset first', () => {
-  const single = new Single({ logStart: 3 })
+  const single = new SingleReplicaHarness({ logStart: 3 })
   const refused = single.receive(2, INSTALL)
   assert.deepEqual(refused.log, [])
-  assert.deepEqual(kinds(refused), ['mismatch to 2'])
+  assert.deepEqual(sentMessageKinds(refused), ['mismatch to 2'])
 
-  const leader = new Single().lead()
+  const leader = new SingleReplicaHarness().lead()
   leader.send(2)
   leader.receive(2, {
     kind: 'mismatch',
@@ -243,7 +243,7 @@ test('an install does not undo a local deletion: the follower reports its log st
 })
 
 test("a follower's acknowledgements from before its reset no longer count", () => {
-  const leader = new Single().lead()
+  const leader = new SingleReplicaHarness().lead()
   const follower = () => leader.raft.followers.get(asNodeId(2))!
   leader.send(2)
   leader.receive(2, { ...ACK, durable: at(2, 6), accepted: at(2, 6) })
@@ -256,7 +256,7 @@ test("a follower's acknowledgements from before its reset no longer count", () =
 })
 
 test('acknowledgements after a reset are not undone by stale messages or by a reconnect', () => {
-  const leader = new Single().lead()
+  const leader = new SingleReplicaHarness().lead()
   leader.send(2)
   const match = () => leader.raft.followers.get(asNodeId(2))!.match
   const begun = { ...ACK, begunBelow: asOffset(5) }
@@ -272,7 +272,7 @@ test('acknowledgements after a reset are not undone by stale messages or by a re
 })
 
 test('a reset by one leader is not reported to the next', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.receive(2, INSTALL)
   single.sync()
   single.receive(3, { ...APPEND, term: term(2), prev: at(1, 0) })
@@ -281,7 +281,7 @@ test('a reset by one leader is not reported to the next', () => {
 })
 
 test('R5: a replica that distrusts its log resets it, becomes a suspect, and acknowledges only when asked', () => {
-  const single = new Single({ logStart: 2 })
+  const single = new SingleReplicaHarness({ logStart: 2 })
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts })
   single.sync()
@@ -293,19 +293,19 @@ test('R5: a replica that distrusts its log resets it, becomes a suspect, and ack
   const [mismatch] = send
   assert.ok(mismatch?.to === 2 && mismatch.message.kind === 'mismatch')
   assert.deepEqual(mismatch.message.end, at(1, 2))
-  assert.deepEqual(kinds(single.sync()), [])
+  assert.deepEqual(sentMessageKinds(single.sync()), [])
 })
 
 test('R5: a candidate that distrusts its log stops campaigning', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   single.campaign()
   single.step({ kind: 'distrust' })
   assert.equal(single.raft.role, 'follower')
-  assert.deepEqual(kinds(single.sync()), [])
+  assert.deepEqual(sentMessageKinds(single.sync()), [])
 })
 
 test('a reported log start offset above the log end is not adopted', () => {
-  const leader = new Single().lead()
+  const leader = new SingleReplicaHarness().lead()
   leader.send(2)
   const fields = { end: at(1, 9), epochs: [{ epoch: term(1), start: asOffset(0) }] }
   const prev = at(1, 6)

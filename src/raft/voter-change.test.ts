@@ -4,11 +4,11 @@
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import { eventsOfLoss } from './accepted-loss.ts'
-import { mayDeleteReplica, tombstoneOf } from './removal.ts'
+import { acceptLossEvents } from './accepted-loss.ts'
+import { mayDeleteReplica, replicaTombstoneOf } from './removal.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
-import { ACK, at, INSTALL, kinds, NOW, Single, term } from './testing/single.ts'
+import { ACK, at, INSTALL, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
 import { voterSetOf, votersOf } from './testing/voters.ts'
 
@@ -89,7 +89,7 @@ test('a leader that transfers leadership leads until its successor has won', () 
 })
 
 test("a new member is ready only once it holds the start of the leader's epoch durably", () => {
-  const single = new Single().lead()
+  const single = new SingleReplicaHarness().lead()
   single.step({ kind: 'learners', nodes: [asNodeId(4)] })
   single.up(4)
   single.sync()
@@ -249,38 +249,38 @@ test('R5: a suspect learner heals although it is always behind the commit, and n
 })
 
 test('a log reset raises the floor: the replica neither votes nor campaigns below it', () => {
-  const single = new Single()
+  const single = new SingleReplicaHarness()
   const install = { ...INSTALL, term: term(3), keep: at(3, 20), tombstonesRemovedBelow: asOffset(20) }
   const { hardState, log } = single.receive(2, install)
   assert.deepEqual([hardState?.floor, log.map(({ kind }) => kind)], [at(3, 20), ['install']])
   single.sync()
-  assert.deepEqual(kinds(single.tick()), [])
+  assert.deepEqual(sentMessageKinds(single.tick()), [])
   const vote = (inTerm: number, offset: number): string[] => [
-    ...kinds(single.receive(3, { kind: 'vote', term: term(inTerm), end: at(3, offset), candidacy: 1 })),
-    ...kinds(single.sync()),
+    ...sentMessageKinds(single.receive(3, { kind: 'vote', term: term(inTerm), end: at(3, offset), candidacy: 1 })),
+    ...sentMessageKinds(single.sync()),
   ]
   assert.deepEqual([vote(4, 19), vote(5, 20)], [['vote-refusal to 3'], ['vote-grant to 3']])
 })
 
 test('accepting loss drops the floor, and can restore the voters', () => {
-  const single = new Single({ suspect: true })
+  const single = new SingleReplicaHarness({ suspect: true })
   single.receive(2, { ...INSTALL, keep: at(1, 20) })
   single.step({ kind: 'leader-unsupported', nowMs: NOW })
   const voters = voterSetOf([1, 4, 5])
   const stored = { durable: single.raft.end, tombstonesRemovedBelow: asOffset(0) }
-  const events = eventsOfLoss(single.raft, stored, { term: term(9), voters, nowMs: NOW })
+  const events = acceptLossEvents(single.raft, stored, { term: term(9), voters, nowMs: NOW })
   assert.ok(events.map((event) => single.step(event)).at(-1)?.votersChanged)
   assert.deepEqual(single.hardState, { term: 9, votedFor: 1, suspect: false })
-  assert.deepEqual(kinds(single.tick()), ['pre-vote to 4', 'pre-vote to 5'])
+  assert.deepEqual(sentMessageKinds(single.tick()), ['pre-vote to 4', 'pre-vote to 5'])
 })
 
 test('a replica tombstone keeps the floor, the term and a used vote, even if only the epoch is known', () => {
   const removal = { self: asNodeId(3), epoch: term(5) }
   const least = { term: 5, votedFor: 3, suspect: false, floor: at(5, 0) }
-  assert.deepEqual(tombstoneOf(removal), least)
-  assert.deepEqual(tombstoneOf({ ...removal, hardState: { ...NO_VOTE, floor: at(4, 9) } }), least)
+  assert.deepEqual(replicaTombstoneOf(removal), least)
+  assert.deepEqual(replicaTombstoneOf({ ...removal, hardState: { ...NO_VOTE, floor: at(4, 9) } }), least)
   const later = { term: term(8), votedFor: undefined, suspect: true, floor: at(6, 1) }
-  assert.deepEqual(tombstoneOf({ ...removal, hardState: later }), { ...later, votedFor: 3 })
+  assert.deepEqual(replicaTombstoneOf({ ...removal, hardState: later }), { ...later, votedFor: 3 })
   assert.deepEqual(
     [at(5, 9), at(6, 9)].map((end) => mayDeleteReplica(end, term(5))),
     [true, false],
@@ -302,7 +302,7 @@ test('a deleted replica does not elect an old voter that never heard of the chan
     }
     return cluster.core(2).role
   }
-  assert.equal(run(tombstoneOf({ self: asNodeId(3), epoch: term(3) })), 'pre-candidate')
+  assert.equal(run(replicaTombstoneOf({ self: asNodeId(3), epoch: term(3) })), 'pre-candidate')
   assert.throws(() => run(NO_VOTE), /lead epoch 2/)
 })
 

@@ -91,7 +91,7 @@ test('stamping changes nothing but base offset and leader epoch', () => {
 
 test('concatenated batches are found, stamped contiguously and summarised', () => {
   const bytes = new Uint8Array([...rawBatch(3, 0), ...rawBatch(0, 9), ...rawBatch(100, 1)])
-  assert.deepEqual([...header.batchesIn(bytes)], [0, 64, 125])
+  assert.deepEqual([...header.batchPositionsIn(bytes)], [0, 64, 125])
   const summaries = header.stampBatches(bytes, asOffset(50), asLeaderEpoch(3))
   assert.deepEqual(summaries, header.summarizeBatches(bytes))
   assert.deepEqual(summaries, [
@@ -111,10 +111,10 @@ test('an incomplete batch is not mistaken for a complete one', () => {
   assert.equal(header.wholeBatchBytesAt(bytes, 0), undefined)
   header.putInt32(bytes, header.BATCH_LENGTH_AT, -1)
   assert.equal(header.wholeBatchBytesAt(bytes, 0), undefined)
-  assert.throws(() => [...header.batchesIn(bytes)], /no whole batch at byte 0/)
+  assert.throws(() => [...header.batchPositionsIn(bytes)], /no whole batch at byte 0/)
 })
 
 test('sequences wrap from the largest int32 to 0', () => {
-  assert.equal(header.sequencePlus(0x7fff_ffff, 1), 0)
-  assert.equal(header.sequencePlus(5, 0), 5)
+  assert.equal(header.incrementSequence(0x7fff_ffff, 1), 0)
+  assert.equal(header.incrementSequence(5, 0), 5)
 })

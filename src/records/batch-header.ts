@@ -147,11 +147,11 @@ export const baseSequenceAt = (bytes: Uint8Array, at: number): number => int32At
 /** The sequence number of the batch's last record, or -1. Sequence numbers wrap from 2^31 − 1 to 0. */
 export const lastSequenceAt = (bytes: Uint8Array, at: number): number => {
   const base = baseSequenceAt(bytes, at)
-  return base < 0 ? NO_SEQUENCE : sequencePlus(base, lastOffsetDeltaAt(bytes, at))
+  return base < 0 ? NO_SEQUENCE : incrementSequence(base, lastOffsetDeltaAt(bytes, at))
 }
 
 /** Advances `sequence` by `count` (≥ 0), wrapping from 2^31 − 1 to 0. */
-export function sequencePlus(sequence: number, count: number): number {
+export function incrementSequence(sequence: number, count: number): number {
   return (sequence + count) & 0x7fff_ffff
 }
 
@@ -195,7 +195,7 @@ export function wholeBatchBytesAt(bytes: Uint8Array, at: number): number | undef
 }
 
 /** Yields the start position of each concatenated batch. The batches must be complete and already validated. */
-export function* batchesIn(bytes: Uint8Array): Generator<number, void, void> {
+export function* batchPositionsIn(bytes: Uint8Array): Generator<number, void, void> {
   let at = 0
   while (at < bytes.length) {
     const length = wholeBatchBytesAt(bytes, at)
@@ -209,7 +209,7 @@ export function* batchesIn(bytes: Uint8Array): Generator<number, void, void> {
 export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
   if (wholeBatchBytesAt(bytes, 0) === bytes.length) return [summarizeBatch(bytes, 0)]
   const summaries: BatchSummary[] = []
-  for (const at of batchesIn(bytes)) summaries.push(summarizeBatch(bytes, at))
+  for (const at of batchPositionsIn(bytes)) summaries.push(summarizeBatch(bytes, at))
   return summaries
 }
 

@@ -21,13 +21,13 @@ export interface BatchOptions {
   readonly codec?: Codec
   /** As in Kafka's `compression.gzip.level` and `compression.zstd.level`. */
   readonly level?: number
-  readonly producer?: ProducerStamp
+  readonly producer?: ProducerHeaderFields
   readonly transactional?: boolean
   readonly control?: boolean
 }
 
 /** The batch header fields that identify an idempotent producer and its sequence. */
-export interface ProducerStamp {
+export interface ProducerHeaderFields {
   readonly producerId: number
   readonly producerEpoch: number
   /** The sequence of the batch's first record. */

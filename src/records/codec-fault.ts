@@ -11,11 +11,11 @@ export class CodecFault extends Error {
   }
 }
 
-export function corrupt(message: string): CodecFault {
+export function corruptDataFault(message: string): CodecFault {
   return new CodecFault('corrupt', message)
 }
 
-export function tooLarge(maxBytes: number): CodecFault {
+export function outputTooLargeFault(maxBytes: number): CodecFault {
   return new CodecFault('too-large', `decompresses to more than ${maxBytes} bytes`)
 }
 

@@ -14,7 +14,7 @@ import {
   zstdDecompressSync,
 } from 'node:zlib'
 import { assert, unreachable } from '../base/assert.ts'
-import { CodecFault, corrupt, type Strictness, tooLarge } from './codec-fault.ts'
+import { CodecFault, corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
 import { type DecodedStream, StreamDecoder, type StreamFormat } from './stream-decoder.ts'
@@ -36,14 +36,14 @@ export const codecOf = (id: number): Codec | undefined => CODECS[id]
 export const UNCOMPRESSED_BYTES_MAX = 64 * 1024 * 1024
 
 /** The decompression limit for batches already in a log. They were checked on append, against the `max.message.bytes` of that time. */
-export const TAKEN_UNCOMPRESSED_BYTES_MAX = 0x7fff_ffff
+export const STORED_UNCOMPRESSED_BYTES_MAX = 0x7fff_ffff
 
 const GZIP_TRAILER_BYTES = 8
 const OUTPUT_CHUNK_BYTES_MIN = 16 * 1024
 const OUTPUT_CHUNK_BYTES_MAX = 1024 * 1024
 
 /** The zlib options for one of many streams. They use the smallest output chunk, because there may be thousands of tiny streams. */
-const oneOfMany = (input: Uint8Array, maxBytes: number) => ({
+const smallChunkOptions = (input: Uint8Array, maxBytes: number) => ({
   ...zlibOptions(input, maxBytes),
   chunkSize: OUTPUT_CHUNK_BYTES_MIN,
 })
@@ -51,16 +51,16 @@ const oneOfMany = (input: Uint8Array, maxBytes: number) => ({
 const DEFLATE_STREAMS: StreamFormat = {
   create: createInflateRaw,
   finish: constants.Z_FINISH,
-  decodeFirst: (input, maxBytes) => inflated(inflateRawSync(input, oneOfMany(input, maxBytes))),
+  decodeFirst: (input, maxBytes) => inflated(inflateRawSync(input, smallChunkOptions(input, maxBytes))),
 }
 
 const ZSTD_FRAMES: StreamFormat = {
   create: createZstdDecompress,
   finish: constants.ZSTD_e_end,
-  decodeFirst: (input, maxBytes) => inflated(zstdDecompressSync(input, oneOfMany(input, maxBytes))),
+  decodeFirst: (input, maxBytes) => inflated(zstdDecompressSync(input, smallChunkOptions(input, maxBytes))),
 }
 
-export type Decompressed =
+export type DecompressResult =
   | { readonly kind: 'ok'; readonly bytes: Uint8Array }
   /** Malformed input; the message says how. */
   | { readonly kind: 'corrupt'; readonly message: string }
@@ -73,7 +73,7 @@ export function decompress(
   bytes: Uint8Array,
   maxBytes: number,
   strictness: Strictness = 'strict',
-): Decompressed {
+): DecompressResult {
   try {
     return { kind: 'ok', bytes: decompressed(codec, bytes, maxBytes, strictness) }
   } catch (error) {
@@ -82,7 +82,7 @@ export function decompress(
 }
 
 /** Decompresses strictly, then retries leniently, to accept everything that Kafka's reader does. */
-export function decompressAsKafka(codec: Codec, bytes: Uint8Array, maxBytes: number): Decompressed {
+export function decompressAsKafka(codec: Codec, bytes: Uint8Array, maxBytes: number): DecompressResult {
   const strict = decompress(codec, bytes, maxBytes)
   return strict.kind === 'corrupt' ? decompress(codec, bytes, maxBytes, 'lenient') : strict
 }
@@ -128,21 +128,21 @@ function decompressed(codec: Codec, bytes: Uint8Array, maxBytes: number, strictn
 /** Decompresses all gzip members and rejects trailing bytes, which Node can silently ignore. */
 function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(gunzipSync(bytes, zlibOptions(bytes, maxBytes)))
-  if (consumed !== bytes.length) throw corrupt('gzip: there are extra bytes after the end of the stream')
+  if (consumed !== bytes.length) throw corruptDataFault('gzip: there are extra bytes after the end of the stream')
   return buffer
 }
 
 /** Decompresses gzip like Java, ignoring any bytes after the last member. Node ignores them only if they begin with a zero. */
 function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
-  if (!isGzipMemberAt(bytes, 0)) throw corrupt('gzip: the data contains no gzip stream')
+  if (!isGzipMemberAt(bytes, 0)) throw corruptDataFault('gzip: the data contains no gzip stream')
   const decoder = new StreamDecoder(DEFLATE_STREAMS, maxBytes)
   try {
     for (let at = 0; isGzipMemberAt(bytes, at); at += GZIP_TRAILER_BYTES) {
       const from = decoder.length
       at = decoder.decode(bytes, Math.min(gzipHeaderEnd(bytes, at), bytes.length))
-      if (at + GZIP_TRAILER_BYTES > bytes.length) throw corrupt('gzip: the trailer is cut off')
+      if (at + GZIP_TRAILER_BYTES > bytes.length) throw corruptDataFault('gzip: the trailer is cut off')
       const crc = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
-      if (crc >>> 0 !== crc32(decoder.output(from))) throw corrupt('gzip: the checksum is wrong')
+      if (crc >>> 0 !== crc32(decoder.output(from))) throw corruptDataFault('gzip: the checksum is wrong')
       decoder.reset()
     }
     return decoder.output()
@@ -170,14 +170,14 @@ function gzipHeaderEnd(bytes: Uint8Array, from: number): number {
 /** Decompresses all zstd frames, because Node decodes only one per call. Nearly every batch has only one. */
 function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(zstdDecompressSync(bytes, zlibOptions(bytes, maxBytes)))
-  if (consumed === 0) throw corrupt('zstd: the data contains no frame')
-  if (buffer.length > maxBytes) throw tooLarge(maxBytes)
+  if (consumed === 0) throw corruptDataFault('zstd: the data contains no frame')
+  if (buffer.length > maxBytes) throw outputTooLargeFault(maxBytes)
   if (consumed === bytes.length) return buffer
   const decoder = new StreamDecoder(ZSTD_FRAMES, maxBytes - buffer.length)
   try {
     for (let at = consumed; at < bytes.length;) {
       const end = decoder.decode(bytes, at)
-      if (end === at) throw corrupt('zstd: there are extra bytes after the last frame')
+      if (end === at) throw corruptDataFault('zstd: there are extra bytes after the last frame')
       at = end
     }
     return Buffer.concat([buffer, decoder.output()])
@@ -202,7 +202,7 @@ function zlibOptions(bytes: Uint8Array, maxBytes: number): { maxOutputLength: nu
   return { maxOutputLength: Math.max(maxBytes, 1), chunkSize: Math.max(guess, OUTPUT_CHUNK_BYTES_MIN), info: true }
 }
 
-function faultOf(error: unknown, codec: Codec): Decompressed {
+function faultOf(error: unknown, codec: Codec): DecompressResult {
   if (error instanceof CodecFault) return { kind: error.kind, message: error.message }
   if (error instanceof Error && 'code' in error && typeof error.code === 'string') {
     if (error.code === 'ERR_BUFFER_TOO_LARGE') {

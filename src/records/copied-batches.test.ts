@@ -15,17 +15,17 @@ import { filterBatch } from './filter.ts'
 import { BadBatchError, recordsOf } from './read.ts'
 import {
   BOUNDARY_VALUES,
-  CHOICES,
+  BOUNDARY_BATCH_CHOICES,
   type ForeignBatch,
   foreignBatch,
-  NANOSECONDS,
+  NANOSECOND_TIMESTAMP,
   nearestSafe,
-  oddBatch,
+  boundaryValueBatch,
 } from './testing/boundary-values.ts'
 
 const SEEDED = { seed: 53, numRuns: process.env['EXHAUSTIVE_TESTS'] === undefined ? 300 : 20_000 }
 const boundaryValue = fc.constantFrom(...BOUNDARY_VALUES)
-const oddBatches = fc.array(fc.noBias(fc.nat()), CHOICES).map(oddBatch)
+const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICES).map(boundaryValueBatch)
 const RECORD = { timestamp: 5n, key: 0, valueBytes: 1 }
 
 const readBack = (batch: Uint8Array) =>
@@ -92,7 +92,7 @@ test('a record is never read at a rounded offset', () => {
 
 test('a wide timestamp is found in any record of a compressed batch', () => {
   const ordinary = foreignBatch({ records: [RECORD, RECORD] })
-  const records = [RECORD, { ...RECORD, timestamp: -NANOSECONDS }]
+  const records = [RECORD, { ...RECORD, timestamp: -NANOSECOND_TIMESTAMP }]
   assert.equal(hasWideTimestamps(ordinary), false)
   assert.equal(hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])), true)
 })

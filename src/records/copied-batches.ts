@@ -3,11 +3,11 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { TAKEN_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
-import { isOfTransactionAt, markerAt } from './markers.ts'
+import { STORED_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
+import { isTransactionalOrControlAt, markerAt } from './markers.ts'
 import { BadBatchError, payloadCursor } from './read.ts'
 import { putCrc } from './rewrite.ts'
-import { isWide } from './timestamps.ts'
+import { isTimestampBeyondSafeRange } from './timestamps.ts'
 
 /** The highest log end offset of a copied log. It leaves an equally large range of safe integers for later produced records. */
 export const COPIED_OFFSET_MAX = 2 ** 52
@@ -56,7 +56,7 @@ function headerFault(bytes: Uint8Array, at: number): string | undefined {
 }
 
 function transactionFault(bytes: Uint8Array, at: number): string | undefined {
-  if (!isOfTransactionAt(bytes, at)) return undefined
+  if (!isTransactionalOrControlAt(bytes, at)) return undefined
   const producerId = header.exactProducerIdAt(bytes, at)
   if (header.isControlAt(bytes, at)) {
     const count = header.recordCountAt(bytes, at)
@@ -75,7 +75,7 @@ function transactionFault(bytes: Uint8Array, at: number): string | undefined {
  */
 export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   let result = batches
-  for (const at of header.batchesIn(batches)) {
+  for (const at of header.batchPositionsIn(batches)) {
     const clamped = header.maxTimestampAt(batches, at)
     if (clamped === header.int64At(batches, at + header.MAX_TIMESTAMP_AT)) continue
     if (result === batches) result = new Uint8Array(batches)
@@ -87,11 +87,11 @@ export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
 
 /** Whether any record in the batches needs `Level.WIDE_TIMESTAMPS`. This decompresses the batches. */
 export function hasWideTimestamps(batches: Uint8Array): boolean {
-  for (const at of header.batchesIn(batches)) {
+  for (const at of header.batchPositionsIn(batches)) {
     const baseMs = header.baseTimestampAt(batches, at)
     try {
-      const cursor = payloadCursor(batches, at, TAKEN_UNCOMPRESSED_BYTES_MAX)
-      while (cursor.next()) if (isWide(baseMs, cursor.timestampDelta)) return true
+      const cursor = payloadCursor(batches, at, STORED_UNCOMPRESSED_BYTES_MAX)
+      while (cursor.next()) if (isTimestampBeyondSafeRange(baseMs, cursor.timestampDelta)) return true
     } catch (error) {
       // Skip a malformed batch, because it is unreadable at every feature level.
       if (!(error instanceof BadBatchError)) throw error

@@ -6,11 +6,11 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
 import { sealBatch } from './build.ts'
-import { codecOf, compress, TAKEN_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
-import { BadBatchError, offsetDeltaOf, payloadCursor } from './read.ts'
+import { codecOf, compress, STORED_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
+import { BadBatchError, correctedOffsetDelta, payloadCursor } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
-import { endOfVarint, putVarint, varintBytes, wideVarlong } from './varint.ts'
+import { endOfVarint, putVarint, varintBytes, encodeBigIntVarlong } from './varint.ts'
 
 export interface FilterRecord {
   readonly offset: Offset
@@ -21,7 +21,7 @@ export interface FilterRecord {
   readonly hasValue: boolean
 }
 
-export interface Filtered {
+export interface FilterBatchResult {
   /** The filtered batch. Undefined if no record is kept, and a view of the input if nothing changes. */
   readonly batch: Uint8Array | undefined
   readonly records: number
@@ -48,9 +48,9 @@ export function filterBatch(
   at: number,
   keep: (record: FilterRecord) => boolean,
   deleteHorizonMs?: number,
-): Filtered {
+): FilterBatchResult {
   const whole = bytes.subarray(at, at + header.batchBytesAt(bytes, at))
-  const cursor = payloadCursor(bytes, at, TAKEN_UNCOMPRESSED_BYTES_MAX)
+  const cursor = payloadCursor(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
   const appendTimeMs = appendTimeAt(bytes, at)
@@ -61,7 +61,7 @@ export function filterBatch(
   for (let from = cursor.at, delta = -1; cursor.next(); from = cursor.at, records++) {
     const timestampMs = appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at)
     const key = cursor.keyBytes < 0 ? null : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
-    delta = offsetDeltaOf(cursor, records, delta, bytes, at)
+    delta = correctedOffsetDelta(cursor, records, delta, bytes, at)
     const offset = asOffset(baseOffset + delta)
     const hasValue = cursor.valueBytes >= 0
     if (!keep({ offset, timestampMs, key, hasValue })) continue
@@ -90,7 +90,7 @@ export function filterBatch(
 }
 
 /** Returns a copy of the transaction marker at `at` with a delete horizon. */
-export function markerWithHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
+export function markerWithDeleteHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
   const head = headOf(bytes, at)
   const record = bytes.subarray(at + head.length, at + header.batchBytesAt(bytes, at))
   return sealBatch(head, Buffer.concat(rebased(head, [record], horizonMs)))
@@ -129,7 +129,7 @@ function withOffsetDelta(record: Uint8Array, delta: number): Uint8Array {
 /** A copy of the record with another value for the varint or varlong at `at`. */
 function withVarint(record: Uint8Array, at: number, value: bigint): Uint8Array {
   const before = record.subarray(endOfVarint(record, 0), at)
-  const varint = wideVarlong(value)
+  const varint = encodeBigIntVarlong(value)
   const rest = record.subarray(endOfVarint(record, at))
   const length = before.length + varint.length + rest.length
   const bytes = new Uint8Array(varintBytes(length) + length)

@@ -3,20 +3,20 @@
 
 import { hash } from 'node:crypto'
 
-export const DIGEST_WORDS = 4
+export const KEY_DIGEST_WORDS = 4
 const EXACT_BYTES_MAX = 15
 /** Marks a hashed key in the digest's last byte, which otherwise holds the key's length. */
 const HASHED = 0xff
 
-/** Writes the key's digest into the first `DIGEST_WORDS` of `words`. */
+/** Writes the key's digest into the first `KEY_DIGEST_WORDS` of `words`. */
 export function digestKey(key: Uint8Array, words: Int32Array): void {
   const isExact = key.length <= EXACT_BYTES_MAX
   const source = isExact ? key : hash('sha256', key, 'buffer')
   const last = isExact ? key.length : HASHED
-  for (let word = 0; word < DIGEST_WORDS; word++) {
+  for (let word = 0; word < KEY_DIGEST_WORDS; word++) {
     const at = word * 4
     // A read beyond the key's end yields undefined, which the bit operations turn into 0.
-    const high = word === DIGEST_WORDS - 1 ? last : source[at + 3]!
+    const high = word === KEY_DIGEST_WORDS - 1 ? last : source[at + 3]!
     words[word] = source[at]! | (source[at + 1]! << 8) | (source[at + 2]! << 16) | (high << 24)
   }
 }

@@ -2,7 +2,7 @@
 // read it. The format follows lz4_Frame_format.md and lz4_Block_format.md. The decoder is implemented here because it must limit its
 // output size and survive hostile input at no lasting cost.
 
-import { corrupt, type Strictness, tooLarge } from './codec-fault.ts'
+import { corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
 import { xxhash32 } from './xxhash32.ts'
 
@@ -38,7 +38,7 @@ interface Frame {
 export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
   const declared = readFrameHeader(bytes)
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
-  if (frame.contentBytes !== undefined && frame.contentBytes > maxBytes) throw tooLarge(maxBytes)
+  if (frame.contentBytes !== undefined && frame.contentBytes > maxBytes) throw outputTooLargeFault(maxBytes)
   let out = new Uint8Array(firstCapacity(frame, bytes.length, maxBytes))
   let written = 0
   let at = frame.at
@@ -49,33 +49,33 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: S
     const length = word % UNCOMPRESSED_BLOCK_BIT
     const trailer = frame.blockChecksums ? 4 : 0
     if (length > frame.blockBytesMax)
-      throw corrupt(`lz4: a block of ${length} bytes exceeds the block size of its frame`)
-    if (length + trailer > bytes.length - at) throw corrupt('lz4: a block is cut off')
+      throw corruptDataFault(`lz4: a block of ${length} bytes exceeds the block size of its frame`)
+    if (length + trailer > bytes.length - at) throw corruptDataFault('lz4: a block is cut off')
     const stored = word >= UNCOMPRESSED_BLOCK_BIT
     const blockMax = stored ? length : Math.min(frame.blockBytesMax, length * EXPANSION_MAX)
-    out = withRoom(out, written, blockMax, maxBytes)
+    out = ensureCapacity(out, written, blockMax, maxBytes)
     const limit = Math.min(written + blockMax, maxBytes)
     if (!stored) written = decodeBlock(bytes, at, at + length, out, written, limit, maxBytes)
     else {
-      if (length > limit - written) throw tooLarge(maxBytes)
+      if (length > limit - written) throw outputTooLargeFault(maxBytes)
       copyLiteral(bytes, at, out, written, length)
       written += length
     }
     if (trailer > 0 && littleEndian32(bytes, at + length) !== xxhash32(bytes, at, at + length)) {
-      throw corrupt('lz4: a block checksum is wrong')
+      throw corruptDataFault('lz4: a block checksum is wrong')
     }
     at += length + trailer
   }
   if (strictness === 'lenient') return out.subarray(0, written)
   if (frame.contentChecksum) {
     if (littleEndian32(bytes, at) !== xxhash32(out, 0, written)) {
-      throw corrupt('lz4: the content checksum is wrong')
+      throw corruptDataFault('lz4: the content checksum is wrong')
     }
     at += 4
   }
-  if (at !== bytes.length) throw corrupt('lz4: there are extra bytes after the end of the frame')
+  if (at !== bytes.length) throw corruptDataFault('lz4: there are extra bytes after the end of the frame')
   if (frame.contentBytes !== undefined && frame.contentBytes !== written) {
-    throw corrupt('lz4: the decompressed size differs from the size in the frame header')
+    throw corruptDataFault('lz4: the decompressed size differs from the size in the frame header')
   }
   return out.subarray(0, written)
 }
@@ -110,20 +110,20 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
 
 function readFrameHeader(bytes: Uint8Array): Frame {
   if (bytes.length < 7 || littleEndian32(bytes, 0) !== FRAME_MAGIC)
-    throw corrupt('lz4: the data does not begin with an LZ4 frame')
+    throw corruptDataFault('lz4: the data does not begin with an LZ4 frame')
   const flags = bytes[4]!
   const sizeId = bytes[5]! >>> 4
   if ((flags & VERSION_MASK) !== VERSION || (flags & RESERVED_AND_DICTIONARY) !== 0) {
-    throw corrupt('lz4: the frame has an unsupported version or flags')
+    throw corruptDataFault('lz4: the frame has an unsupported version or flags')
   }
-  if ((flags & INDEPENDENT_BLOCKS) === 0) throw corrupt('lz4: dependent blocks are not supported')
+  if ((flags & INDEPENDENT_BLOCKS) === 0) throw corruptDataFault('lz4: dependent blocks are not supported')
   if (sizeId < 4 || sizeId > 7 || (bytes[5]! & 0x8f) !== 0)
-    throw corrupt('lz4: the block size in the frame header is invalid')
+    throw corruptDataFault('lz4: the block size in the frame header is invalid')
   const withSize = (flags & CONTENT_SIZE) !== 0
   const checksumAt = withSize ? 14 : 6
-  if (bytes.length <= checksumAt) throw corrupt('lz4: the frame header is cut off')
+  if (bytes.length <= checksumAt) throw corruptDataFault('lz4: the frame header is cut off')
   if (bytes[checksumAt] !== ((xxhash32(bytes, 4, checksumAt) >>> 8) & 0xff)) {
-    throw corrupt('lz4: the header checksum is wrong')
+    throw corruptDataFault('lz4: the header checksum is wrong')
   }
   return {
     at: checksumAt + 1,
@@ -141,7 +141,7 @@ function firstCapacity(frame: Frame, inputBytes: number, maxBytes: number): numb
   return Math.min(wanted, possible)
 }
 
-function withRoom(
+function ensureCapacity(
   out: Uint8Array<ArrayBuffer>,
   written: number,
   more: number,
@@ -166,34 +166,36 @@ function decodeBlock(
 ): number {
   let to = start
   const overflow = (): Error =>
-    limit === maxBytes ? tooLarge(maxBytes) : corrupt('lz4: a block is larger than its frame allows')
+    limit === maxBytes
+      ? outputTooLargeFault(maxBytes)
+      : corruptDataFault('lz4: a block is larger than its frame allows')
   while (at < end) {
     const token = source[at++]!
     let literals = token >>> 4
     if (literals === 15) {
       let byte = 255
       while (byte === 255) {
-        if (at >= end) throw corrupt('lz4: a block ends in the middle of a length field')
+        if (at >= end) throw corruptDataFault('lz4: a block ends in the middle of a length field')
         byte = source[at++]!
         literals += byte
       }
     }
-    if (literals > end - at) throw corrupt('lz4: a block ends in the middle of its literals')
+    if (literals > end - at) throw corruptDataFault('lz4: a block ends in the middle of its literals')
     if (literals > limit - to) throw overflow()
     copyLiteral(source, at, out, to, literals)
     at += literals
     to += literals
     if (at === end) return to
-    if (at + 2 > end) throw corrupt('lz4: a block ends in the middle of a match offset')
+    if (at + 2 > end) throw corruptDataFault('lz4: a block ends in the middle of a match offset')
     const distance = source[at]! | (source[at + 1]! << 8)
     at += 2
     if (distance === 0 || distance > to - start)
-      throw corrupt('lz4: a back-reference points outside the data decompressed from its block')
+      throw corruptDataFault('lz4: a back-reference points outside the data decompressed from its block')
     let length = (token & 15) + 4
     if (length === 19) {
       let byte = 255
       while (byte === 255) {
-        if (at >= end) throw corrupt('lz4: a block ends in the middle of a length field')
+        if (at >= end) throw corruptDataFault('lz4: a block ends in the middle of a length field')
         byte = source[at++]!
         length += byte
       }
@@ -202,7 +204,7 @@ function decodeBlock(
     copyMatch(out, to, distance, length)
     to += length
   }
-  throw corrupt('lz4: a block is malformed: it does not end with literal bytes')
+  throw corruptDataFault('lz4: a block is malformed: it does not end with literal bytes')
 }
 
 /** Writes `source[from, to)` (at most 64 KiB) as one block at the start of `out`; returns its length. */
@@ -260,7 +262,7 @@ function emitLength(out: Uint8Array, at: number, rest: number): number {
 
 /** Reads an unsigned 32-bit integer. Throws CodecFault past the end of the input. */
 function littleEndian32(bytes: Uint8Array, at: number): number {
-  if (at + 4 > bytes.length) throw corrupt('lz4: the frame is cut off')
+  if (at + 4 > bytes.length) throw corruptDataFault('lz4: the frame is cut off')
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }
 

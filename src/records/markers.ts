@@ -51,13 +51,13 @@ export function markerAt(bytes: Uint8Array, at: number): EndTransactionMarker | 
 }
 
 /** Whether the batch at `at` belongs to a transaction, as data or as its marker. */
-export const isOfTransactionAt = (bytes: Uint8Array, at: number): boolean =>
+export const isTransactionalOrControlAt = (bytes: Uint8Array, at: number): boolean =>
   (header.attributesAt(bytes, at) & (header.TRANSACTIONAL_BIT | header.CONTROL_BIT)) !== 0
 
 /** Whether any of the concatenated batches belongs to a transaction. */
 export function hasTransactionalBatch(batches: Uint8Array): boolean {
   for (let at = 0; at < batches.length; at += header.batchBytesAt(batches, at)) {
-    if (isOfTransactionAt(batches, at)) return true
+    if (isTransactionalOrControlAt(batches, at)) return true
   }
   return false
 }

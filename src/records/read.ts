@@ -3,7 +3,7 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
-import { codecOf, decompressAsKafka, TAKEN_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
+import { codecOf, decompressAsKafka, STORED_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 
@@ -55,11 +55,11 @@ export function recordsWithoutHeaders(
   bytes: Uint8Array,
   at: number,
 ): Generator<Omit<LogRecord, 'headers'>, void, void> {
-  const maxBytes = TAKEN_UNCOMPRESSED_BYTES_MAX
+  const maxBytes = STORED_UNCOMPRESSED_BYTES_MAX
   return readRecords(bytes, at, { maxBytes, partsMax: Infinity, withHeaders: false })
 }
 
-interface Reading {
+interface ReadOptions {
   readonly maxBytes: number
   readonly partsMax: number
   readonly withHeaders: boolean
@@ -68,7 +68,7 @@ interface Reading {
 function* readRecords(
   bytes: Uint8Array,
   at: number,
-  { maxBytes, partsMax, withHeaders }: Reading,
+  { maxBytes, partsMax, withHeaders }: ReadOptions,
 ): Generator<LogRecord, void, void> {
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
@@ -84,7 +84,7 @@ function* readRecords(
     if (parts > partsMax) {
       throw new TooManyPartsError(`the batch at offset ${baseOffset} has more than ${partsMax} records and headers`)
     }
-    delta = offsetDeltaOf(cursor, count, delta, bytes, at)
+    delta = correctedOffsetDelta(cursor, count, delta, bytes, at)
     const record = {
       offset: asOffset(baseOffset + delta),
       timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),
@@ -109,7 +109,7 @@ function* readRecords(
  * for the preceding record, or -1. Kafka stores uncompressed batches without checking their offset deltas. The results must ascend,
  * or compaction could mistake an older record for the newest of its key, and consumers would skip records.
  */
-export function offsetDeltaOf(
+export function correctedOffsetDelta(
   cursor: RecordCursor,
   index: number,
   previous: number,
@@ -130,7 +130,7 @@ function withExactTimestamp(record: LogRecord, cursor: RecordCursor, bytes: Uint
 
 /** The records of concatenated whole batches; control batches are left out. Throws BadBatchError as `recordsOf`. */
 export function* dataRecordsIn(bytes: Uint8Array): Generator<LogRecord, void, void> {
-  for (const at of header.batchesIn(bytes)) {
+  for (const at of header.batchPositionsIn(bytes)) {
     if (!header.isControlAt(bytes, at)) yield* recordsOf(bytes, at)
   }
 }

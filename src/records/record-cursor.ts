@@ -48,14 +48,14 @@ export class RecordCursor {
   /** Moves to the next record. False at the end of the payload and on a fault. */
   next(): boolean {
     if (this.at >= this.#end || this.fault !== undefined) return false
-    return this.#nextOfShortNumbers() || this.#nextOfAny()
+    return this.#nextFastPath() || this.#nextSlowPath()
   }
 
   /**
    * The fast path for the common case, a record without headers whose varints have one or two bytes. It runs for every produced
    * record. For any other or malformed record, it returns false and changes nothing.
    */
-  #nextOfShortNumbers(): boolean {
+  #nextFastPath(): boolean {
     const { bytes } = this
     let at = this.at
     if (at + SHORT_BYTES_MAX > this.#end) return false
@@ -97,7 +97,7 @@ export class RecordCursor {
     return true
   }
 
-  #nextOfAny(): boolean {
+  #nextSlowPath(): boolean {
     this.#recordEnd = this.#end
     const length = this.#varint()
     if (length < 0 || length > this.#end - this.at) return this.#fail(`a record of ${length} bytes is out of bounds`)

@@ -11,10 +11,10 @@ import { type Codec, CODECS, compress } from './codecs.ts'
 import { filterBatch } from './filter.ts'
 import { payloadCursor, recordsOf, recordsWithoutHeaders } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { validatedOrRepaired } from './repair.ts'
+import { validateOrRepairBatch } from './repair.ts'
 import { exactTimestamp } from './timestamps.ts'
 import { validateProduced, type ValidationRules } from './validate.ts'
-import { wideVarlong } from './varint.ts'
+import { encodeBigIntVarlong } from './varint.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const NOW_MS = 1_700_000_000_000
@@ -79,7 +79,7 @@ test('a malformed batch that Kafka accepts is stored as a well-formed batch with
     'zstd frames, one skippable': batchOf('zstd', join(skippable, halves('zstd'))),
   }
   for (const [name, bytes] of Object.entries(sent)) {
-    const { records, valid } = validatedOrRepaired(bytes, RULES)
+    const { records, valid } = validateOrRepairBatch(bytes, RULES)
     assert.equal(valid.kind === 'invalid' ? valid.message : 'valid', 'valid', name)
     assert.equal(validateProduced(records, RULES).kind, 'valid', name)
     const stored = buildBatch([...recordsOf(records, 0)])
@@ -92,7 +92,7 @@ test('offset deltas are renumbered and any negative length is a null, in every c
   const record = (value: number): number[] => [14, 0, 0, 0, 5, 2, value, 0]
   for (const codec of CODECS) {
     const sent = batchOf(codec, compress(codec, join(record(1), record(2), record(3))))
-    const { records, valid } = validatedOrRepaired(sent, RULES)
+    const { records, valid } = validateOrRepairBatch(sent, RULES)
     assert.equal(valid.kind === 'valid' && valid.codec, codec)
     const read = [...recordsOf(records, 0)].map(({ offset, key, value }) => [offset, key, value?.[0]])
     assert.deepEqual(
@@ -111,12 +111,12 @@ test('a repair neither hides damage nor drops a record', () => {
     batchOf('none', join(PAYLOAD, PAYLOAD)),
     batchOf('gzip', gzip.with(-9, gzip.at(-9)! ^ 1)),
   ]
-  for (const bytes of refused) assert.equal(validatedOrRepaired(bytes, RULES).valid.kind, 'invalid')
+  for (const bytes of refused) assert.equal(validateOrRepairBatch(bytes, RULES).valid.kind, 'invalid')
   fc.assert(
     fc.property(fc.constantFrom(...CODECS), fc.nat(), fc.nat(255), (codec, at, byte) => {
       const payload = compress(codec, PAYLOAD)
       const sent = batchOf(codec, Uint8Array.from(payload).with(at % payload.length, byte))
-      const { records, valid } = validatedOrRepaired(sent, RULES)
+      const { records, valid } = validateOrRepairBatch(sent, RULES)
       if (valid.kind === 'valid') assert.equal([...recordsOf(records, 0)].length, RECORDS.length)
     }),
     { numRuns: 1_000 },
@@ -125,7 +125,7 @@ test('a repair neither hides damage nor drops a record', () => {
 
 test('neither a repair nor a broker scan allocates an object per header', (t) => {
   const headers = t.mock.method(RecordCursor.prototype, 'headers')
-  const { records, valid } = validatedOrRepaired(join(PLAIN, [0]), RULES)
+  const { records, valid } = validateOrRepairBatch(join(PLAIN, [0]), RULES)
   assert.equal(valid.kind, 'valid')
   assert.equal([...recordsWithoutHeaders(records, 0)].length, RECORDS.length)
   assert.equal(headers.mock.callCount(), 0)
@@ -134,7 +134,7 @@ test('neither a repair nor a broker scan allocates an object per header', (t) =>
 /** Builds a batch of three tombstones with the given timestamps. */
 function withTimestamps(times: readonly bigint[]): Uint8Array {
   const records = times.map((time, i) => {
-    const body = join([0], wideVarlong(BigInt.asIntN(64, time - times[0]!)), [i * 2, 2, i, 1, 0])
+    const body = join([0], encodeBigIntVarlong(BigInt.asIntN(64, time - times[0]!)), [i * 2, 2, i, 1, 0])
     return join([body.length * 2], body)
   })
   return batchOf('none', join(...records), (head) => {
@@ -153,7 +153,7 @@ function exactTimestampsIn(batch: Uint8Array): bigint[] {
 test('timestamps at the limits of int64 are kept exactly, through compaction too', () => {
   const times = [2n ** 63n - 1n, -(2n ** 63n), BigInt(NOW_MS)]
   const sent = withTimestamps(times)
-  const { records, valid } = validatedOrRepaired(sent, RULES)
+  const { records, valid } = validateOrRepairBatch(sent, RULES)
   assert.equal(valid.kind === 'valid' && valid.maxTimestampMs, Number.MAX_SAFE_INTEGER)
   assert.deepEqual(exactTimestampsIn(records), times)
   assert.deepEqual(
@@ -165,7 +165,7 @@ test('timestamps at the limits of int64 are kept exactly, through compaction too
   assert.equal(header.maxTimestampAt(batch!, 0), NOW_MS)
 
   const messageWith = (rules: Partial<ValidationRules>): string => {
-    const result = validatedOrRepaired(sent, { ...RULES, ...rules }).valid
+    const result = validateOrRepairBatch(sent, { ...RULES, ...rules }).valid
     return result.kind === 'valid' ? 'valid' : `${result.error}: ${result.message}`
   }
   const limited = { timestampAfterMaxMs: 3_600_000 }
@@ -177,7 +177,7 @@ test('timestamps at the limits of int64 are kept exactly, through compaction too
 test('batches with wide timestamps, as stored at feature level 7, remain readable', () => {
   // For each codec, the fixture has a batch as appended and the same batch after compaction. The file must never change.
   const stored = readFileSync(joinPath(import.meta.dirname, 'fixtures', 'wide-timestamps.bin'))
-  const batches = Array.from(header.batchesIn(stored), (at) => stored.subarray(at))
+  const batches = Array.from(header.batchPositionsIn(stored), (at) => stored.subarray(at))
   const times = [2n ** 63n - 1n, -(2n ** 63n), 2n ** 53n + 1n]
   assert.deepEqual(
     batches.map(exactTimestampsIn),

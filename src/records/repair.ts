@@ -19,7 +19,7 @@ const RECORD_BYTES_MIN = 7
  * Validates a produced batch, repairing it if necessary. `records` is the batch that `valid` describes: the input, unless it was
  * rewritten.
  */
-export function validatedOrRepaired(
+export function validateOrRepairBatch(
   sent: Uint8Array,
   rules: ValidationRules,
 ): { readonly records: Uint8Array; readonly valid: ValidBatch | InvalidBatch } {

@@ -4,7 +4,7 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { type ProducerStamp, sealBatch } from './build.ts'
+import { type ProducerHeaderFields, sealBatch } from './build.ts'
 import { type Codec, codecId, compress } from './codecs.ts'
 
 /**
@@ -27,7 +27,7 @@ export function setTimestamps(
 }
 
 /** Returns the batch with another codec. `payload` holds its uncompressed records. `level` defaults to the codec's own default. */
-export function recompressed(
+export function recompressBatch(
   batch: Uint8Array,
   payload: Uint8Array,
   { codec, level }: { readonly codec: Codec; readonly level?: number | undefined },
@@ -39,7 +39,7 @@ export function recompressed(
 }
 
 /** Sets producer id, epoch and base sequence in place: for a producer that learns them after it built the batch. */
-export function setProducer(bytes: Uint8Array, at: number, producer: ProducerStamp): void {
+export function setProducer(bytes: Uint8Array, at: number, producer: ProducerHeaderFields): void {
   header.putInt64(bytes, at + header.PRODUCER_ID_AT, producer.producerId)
   header.putInt16(bytes, at + header.PRODUCER_EPOCH_AT, producer.producerEpoch)
   header.putInt32(bytes, at + header.BASE_SEQUENCE_AT, producer.baseSequence)

@@ -3,7 +3,7 @@
 // writes the framing. Raw blocks follow google/snappy's format_description.txt. The decoder is implemented here because it must limit
 // its output to the declared and allowed size, and survive hostile input at no lasting cost.
 
-import { corrupt, type Strictness, tooLarge } from './codec-fault.ts'
+import { corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
 import { int32At, putInt32 } from './batch-header.ts'
 
@@ -20,7 +20,7 @@ export function snappyDecompress(sent: Uint8Array, maxBytes: number, strictness:
   const bytes = strictness === 'lenient' && isXerial(sent) ? asOneStream(sent) : sent
   if (!isXerial(bytes)) {
     const raw = rawHeader(bytes, 0, bytes.length)
-    if (raw.length > maxBytes) throw tooLarge(maxBytes)
+    if (raw.length > maxBytes) throw outputTooLargeFault(maxBytes)
     const out = new Uint8Array(raw.length)
     decodeRaw(bytes, raw.at, bytes.length, out, 0, raw.length)
     return out
@@ -83,13 +83,13 @@ function isXerial(bytes: Uint8Array, at = 0): boolean {
 function xerialLength(bytes: Uint8Array, maxBytes: number): number {
   let total = 0
   for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
-    if (at + 4 > bytes.length) throw corrupt('snappy: the data ends in the middle of a chunk length')
+    if (at + 4 > bytes.length) throw corruptDataFault('snappy: the data ends in the middle of a chunk length')
     const length = int32At(bytes, at)
     if (length <= 0 || length > bytes.length - at - 4) {
-      throw corrupt(`snappy: a chunk declares ${length} bytes, but ${bytes.length - at - 4} are left`)
+      throw corruptDataFault(`snappy: a chunk declares ${length} bytes, but ${bytes.length - at - 4} are left`)
     }
     total += rawHeader(bytes, at + 4, at + 4 + length).length
-    if (total > maxBytes) throw tooLarge(maxBytes)
+    if (total > maxBytes) throw outputTooLargeFault(maxBytes)
     at += 4 + length
   }
   return total
@@ -100,13 +100,13 @@ function rawHeader(bytes: Uint8Array, from: number, to: number): { length: numbe
   let length = 0
   let at = from
   for (let scale = 1; ; scale *= 128) {
-    if (at >= to || at - from >= 5) throw corrupt('snappy: the uncompressed length is not a valid varint')
+    if (at >= to || at - from >= 5) throw corruptDataFault('snappy: the uncompressed length is not a valid varint')
     const byte = bytes[at++]!
     length += (byte & 0x7f) * scale
     if (byte < 0x80) break
   }
   if (length > (to - from) * EXPANSION_MAX) {
-    throw corrupt(`snappy: ${to - from} bytes can't decompress to the declared ${length}`)
+    throw corruptDataFault(`snappy: ${to - from} bytes can't decompress to the declared ${length}`)
   }
   return { length, at }
 }
@@ -121,19 +121,19 @@ function decodeRaw(source: Uint8Array, at: number, end: number, out: Uint8Array,
       let length = (tag >>> 2) + 1
       if (length > 60) {
         const extra = length - 60
-        if (at + extra > end) throw corrupt('snappy: the data ends in the middle of a literal length')
+        if (at + extra > end) throw corruptDataFault('snappy: the data ends in the middle of a literal length')
         length = 1
         for (let i = 0, scale = 1; i < extra; i++, scale *= 256) length += source[at++]! * scale
       }
       if (length > end - at || length > limit - to)
-        throw corrupt('snappy: a literal runs past the end of the input or the declared size')
+        throw corruptDataFault('snappy: a literal runs past the end of the input or the declared size')
       copyLiteral(source, at, out, to, length)
       at += length
       to += length
       continue
     }
     const operand = kind === 1 ? 1 : kind === 2 ? 2 : 4
-    if (at + operand > end) throw corrupt('snappy: the data ends in the middle of a back-reference')
+    if (at + operand > end) throw corruptDataFault('snappy: the data ends in the middle of a back-reference')
     const length = kind === 1 ? ((tag >>> 2) & 7) + 4 : (tag >>> 2) + 1
     let distance = source[at]!
     if (kind === 1) distance |= (tag >>> 5) << 8
@@ -141,12 +141,12 @@ function decodeRaw(source: Uint8Array, at: number, end: number, out: Uint8Array,
     if (kind === 3) distance = (distance | (source[at + 2]! << 16) | (source[at + 3]! << 24)) >>> 0
     at += operand
     if (distance === 0 || distance > to - start)
-      throw corrupt('snappy: a back-reference points outside the decompressed data')
-    if (length > limit - to) throw corrupt('snappy: a back-reference runs past the declared size')
+      throw corruptDataFault('snappy: a back-reference points outside the decompressed data')
+    if (length > limit - to) throw corruptDataFault('snappy: a back-reference runs past the declared size')
     copyMatch(out, to, distance, length)
     to += length
   }
-  if (to !== limit) throw corrupt('snappy: the decompressed data is shorter than declared')
+  if (to !== limit) throw corruptDataFault('snappy: the decompressed data is shorter than declared')
 }
 
 /**

@@ -4,7 +4,7 @@
 // handle is not known to work that way, it decodes each stream with the synchronous function, which gives the same result.
 
 import type { createInflateRaw, createZstdDecompress } from 'node:zlib'
-import { tooLarge } from './codec-fault.ts'
+import { outputTooLargeFault } from './codec-fault.ts'
 
 type Stream = ReturnType<typeof createInflateRaw | typeof createZstdDecompress>
 
@@ -90,7 +90,7 @@ export class StreamDecoder {
       if (this.#stream.errored !== null) throw this.#stream.errored
       this.#length = output.length - state[0]!
       at = input.length - state[1]!
-      if (this.#length > this.#bytesMax) throw tooLarge(this.#bytesMax)
+      if (this.#length > this.#bytesMax) throw outputTooLargeFault(this.#bytesMax)
       if (this.#length < output.length) return at
     }
   }
@@ -108,7 +108,7 @@ export class StreamDecoder {
   #decodeWithNewDecoder(input: Uint8Array, from: number): number {
     const room = this.#bytesMax - this.#length
     const { buffer, consumed } = this.#format.decodeFirst(input.subarray(from), room)
-    if (buffer.length > room) throw tooLarge(this.#bytesMax)
+    if (buffer.length > room) throw outputTooLargeFault(this.#bytesMax)
     while (this.#length + buffer.length > this.#output.length) this.#grow()
     this.#output.set(buffer, this.#length)
     this.#length += buffer.length

@@ -8,7 +8,7 @@ import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { codecOf, decompress, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { isNarrow, isWide, recordTimestamp } from './timestamps.ts'
+import { isSafeTimestampOperand, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
   readonly nowMs: number
@@ -161,7 +161,7 @@ function checkMaxTimestamp(bytes: Uint8Array): InvalidBatch | undefined {
     : invalid('INVALID_TIMESTAMP', 'the maximum timestamp of the batch is out of range')
 }
 
-export const WIDE_REFUSED =
+export const WIDE_TIMESTAMP_MESSAGE =
   'a timestamp is out of range: values beyond ±2^53 need a later feature level; run "chronik cluster upgrade"'
 
 function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
@@ -185,7 +185,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   let minTimestampMs = Infinity
   let maxTimestampMs = header.NO_TIMESTAMP
   let keyMissing = false
-  const isBaseNarrow = isNarrow(baseTimestampMs)
+  const isBaseNarrow = isSafeTimestampOperand(baseTimestampMs)
   let index = 0
   for (; cursor.next(); index++) {
     if (index === count) return invalid('INVALID_RECORD', `the batch has more records than the ${count} declared`)
@@ -193,9 +193,9 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
       return invalid('INVALID_RECORD', `record ${index} has the offset delta ${cursor.offsetDelta}`)
     }
     let timestampMs = baseTimestampMs + cursor.timestampDelta
-    if (!isBaseNarrow || !isNarrow(cursor.timestampDelta)) {
-      if (rules.wideTimestampsAllowed !== true && isWide(baseTimestampMs, cursor.timestampDelta)) {
-        return invalid('INVALID_TIMESTAMP', WIDE_REFUSED)
+    if (!isBaseNarrow || !isSafeTimestampOperand(cursor.timestampDelta)) {
+      if (rules.wideTimestampsAllowed !== true && isTimestampBeyondSafeRange(baseTimestampMs, cursor.timestampDelta)) {
+        return invalid('INVALID_TIMESTAMP', WIDE_TIMESTAMP_MESSAGE)
       }
       timestampMs = recordTimestamp(cursor, baseTimestampMs, bytes, 0)
     }
@@ -207,7 +207,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   }
   if (cursor.fault !== undefined) return invalid('INVALID_RECORD', `record ${index}: ${cursor.fault}`)
   if (index !== count) return invalid('INVALID_RECORD', `the batch has ${index} records, but declares ${count}`)
-  const { earliestMs, latestMs } = takenTimes(rules)
+  const { earliestMs, latestMs } = acceptedTimestampRange(rules)
   const areTaken = minTimestampMs >= earliestMs && maxTimestampMs <= latestMs && !(keyMissing && rules.keyRequired)
   if (!areTaken) {
     const again = new RecordCursor(cursor.bytes, start, cursor.bytes.length)
@@ -224,7 +224,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
 }
 
 /** Returns the inclusive range of accepted timestamps, as safe integers. A record without a timestamp is always accepted. */
-function takenTimes(rules: ValidationRules): { earliestMs: number; latestMs: number } {
+function acceptedTimestampRange(rules: ValidationRules): { earliestMs: number; latestMs: number } {
   const isChecked = rules.timestampType === 'CreateTime'
   const beforeMaxMs = isChecked ? rules.timestampBeforeMaxMs : Infinity
   const afterMaxMs = isChecked ? rules.timestampAfterMaxMs : Infinity
@@ -236,7 +236,7 @@ function takenTimes(rules: ValidationRules): { earliestMs: number; latestMs: num
 
 /** Builds the error for well-formed records that the topic rejects. It lists them, because a client may drop just those (KIP-467). */
 function refuseRecords(cursor: RecordCursor, bytes: Uint8Array, rules: ValidationRules): InvalidBatch {
-  const { earliestMs, latestMs } = takenTimes(rules)
+  const { earliestMs, latestMs } = acceptedTimestampRange(rules)
   const recordErrors: RecordError[] = []
   let total = 0
   let error: ValidationError = 'INVALID_RECORD'

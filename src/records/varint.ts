@@ -42,7 +42,7 @@ export function putVarlong(bytes: Uint8Array, at: number, value: number): number
 }
 
 /** Encodes any int64 as a varlong. */
-export function wideVarlong(value: bigint): Uint8Array {
+export function encodeBigIntVarlong(value: bigint): Uint8Array {
   const bytes: number[] = []
   let zigzag = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n))
   for (; zigzag >= 0x80n; zigzag >>= 7n) bytes.push(Number(zigzag & 0x7fn) | 0x80)

@@ -76,12 +76,12 @@ export class AppliedLog<Entry> {
   #serving: LeaderEpoch | undefined
   #reading = false
   /** True if `#advance` was called while a read was in progress. */
-  #missed = false
+  #advancePending = false
   readonly #snapshots: AppliedSnapshots | undefined
   /** True once the newest snapshot has been looked up. That happens at startup, and again if the log is damaged. */
-  #looked = false
+  #snapshotChecked = false
   /** Incremented on each reset, so that the results of earlier reads are not applied. */
-  #life = 0
+  #generation = 0
   /** The log's `tombstonesRemovedBelow` at startup or at the last reset. */
   #tombstonesRemovedBelow: Offset
   #proposing = false
@@ -97,7 +97,7 @@ export class AppliedLog<Entry> {
     this.#tombstonesRemovedBelow = log.tombstonesRemovedBelow
     this.#stopObserving = log.observe({
       onTruncated: (to) => {
-        if (to.offset < this.#appliedTo) this.#beginAnew()
+        if (to.offset < this.#appliedTo) this.#resetState()
       },
       onCommitted: () => this.#advance(),
       onRoleChanged: () => {
@@ -195,10 +195,10 @@ export class AppliedLog<Entry> {
   #advance(): void {
     if (this.#closed || this.#proposing) return
     if (this.#reading) {
-      this.#missed = true
+      this.#advancePending = true
       return
     }
-    if (this.#snapshots !== undefined && this.#looksForSnapshot) {
+    if (this.#snapshots !== undefined && this.#needsSnapshotCheck) {
       return this.#restore(this.#snapshots)
     }
     const committed = this.log.highWatermark
@@ -241,16 +241,16 @@ export class AppliedLog<Entry> {
     return this.#snapshots !== undefined && this.#appliedTo < this.log.localStart
   }
 
-  get #looksForSnapshot(): boolean {
-    return this.#snapshots !== undefined && (!this.#looked || this.#isBehindStart)
+  get #needsSnapshotCheck(): boolean {
+    return this.#snapshots !== undefined && (!this.#snapshotChecked || this.#isBehindStart)
   }
 
   #restore(snapshots: AppliedSnapshots): void {
     this.#reading = true
-    this.#missed = false
+    this.#advancePending = false
     const restored = snapshots.find(this.#appliedTo).then((found) => {
       this.#reading = false
-      this.#looked = true
+      this.#snapshotChecked = true
       if (this.#closed) return
       if (found !== undefined) {
         this.#appliedTo = found.at.offset
@@ -258,7 +258,7 @@ export class AppliedLog<Entry> {
         this.#wake(this.#appliedTo)
       }
       // Otherwise retry on the next commit, or when the leader's snapshot arrives.
-      if (!this.#isBehindStart || this.#missed) this.#advance()
+      if (!this.#isBehindStart || this.#advancePending) this.#advance()
     })
     restored.catch((error: unknown) => this.#failed(error))
   }
@@ -279,18 +279,18 @@ export class AppliedLog<Entry> {
 
   async #readCommitted(): Promise<void> {
     while (!this.#closed && this.#appliedTo < this.log.highWatermark) {
-      if (this.#looksForSnapshot) return
+      if (this.#needsSnapshotCheck) return
       if (this.#missedDeletedRecords) {
-        this.#beginAnew()
+        this.#resetState()
         continue
       }
       const from = asOffset(Math.max(this.#appliedTo, this.log.logStart))
       const below = this.log.highWatermark
-      const life = this.#life
+      const life = this.#generation
       const read = await this.#read(from, below)
       if (this.#closed) return
-      if (this.#lacksTombstones) this.#beginAnew()
-      if (read === undefined || this.#life !== life) continue
+      if (this.#lacksTombstones) this.#resetState()
+      if (read === undefined || this.#generation !== life) continue
       const { chunks, next } = read
       assert(next > from, () => `${this.log.id}: nothing to read at ${from} below the commit ${below}`)
       for (const chunk of chunks) {
@@ -309,7 +309,7 @@ export class AppliedLog<Entry> {
    * repaired from other replicas (law R5). Damage on a sole replica is thrown, because it cannot be repaired.
    */
   async #read(from: Offset, below: Offset): Promise<{ chunks: readonly Uint8Array[]; next: Offset } | undefined> {
-    const life = this.#life
+    const life = this.#generation
     try {
       return await this.log.read({ from, below, maxBytes: REPLAY_READ_BYTES_MAX })
     } catch (error) {
@@ -319,7 +319,7 @@ export class AppliedLog<Entry> {
       }
       if (error instanceof StoreError && error.code === 'offset-out-of-range') {
         // The log was reset, or its start offset has advanced.
-        if (this.#life !== life || from < this.log.logStart) return undefined
+        if (this.#generation !== life || from < this.log.logStart) return undefined
       }
       if (error instanceof StoreError && error.code === 'not-local' && this.#isBehindStart) {
         return undefined
@@ -327,7 +327,7 @@ export class AppliedLog<Entry> {
       if (error instanceof StoreError && error.code === 'corrupt' && !this.log.isSoleVoter) {
         await sleepFor(this.#timers, DAMAGE_RETRY_MS)
         // Look for a snapshot again, because only the leader's snapshot can repair damage below the leader's log start.
-        this.#looked = false
+        this.#snapshotChecked = false
         return undefined
       }
       throw error
@@ -346,9 +346,9 @@ export class AppliedLog<Entry> {
     return canReplay && this.#appliedTo < this.log.logStart
   }
 
-  #beginAnew(): void {
+  #resetState(): void {
     if (this.#handlers.onBegunAnew === undefined) return
-    this.#life++
+    this.#generation++
     this.#resign()
     this.#appliedTo = this.log.logStart
     this.#tombstonesRemovedBelow = this.log.tombstonesRemovedBelow

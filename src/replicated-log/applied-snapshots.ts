@@ -75,7 +75,7 @@ export class AppliedSnapshots {
 
   /** Resolves once a durable snapshot covers the records below `offset`. Returns undefined if one already does. */
   beforeLogStart(offset: Offset): Promise<void> | undefined {
-    return offset <= this.#newest ? undefined : this.#keepTo(offset)
+    return offset <= this.#newest ? undefined : this.#ensureSnapshotCovers(offset)
   }
 
   /** Takes a snapshot because a follower needs one and none could be read. */
@@ -89,7 +89,7 @@ export class AppliedSnapshots {
     this.#closed = true
   }
 
-  async #keepTo(offset: Offset): Promise<void> {
+  async #ensureSnapshotCovers(offset: Offset): Promise<void> {
     const { timers, whenApplied } = this.#options
     while (this.#newest < offset) {
       await whenApplied(offset)
@@ -117,13 +117,13 @@ export class AppliedSnapshots {
     const at = { epoch: log.epochs.epochAt(asOffset(offset - 1)), offset }
     this.#taking = log.snapshots.save(at, take()).then((durable) => {
       this.#taking = undefined
-      if (durable) this.#kept(offset)
+      if (durable) this.#onSnapshotDurable(offset)
       return durable
     })
     return this.#taking
   }
 
-  #kept(offset: Offset): void {
+  #onSnapshotDurable(offset: Offset): void {
     const { log } = this.#options
     const older = this.#newest
     if (offset <= older || this.#closed) return

@@ -3,7 +3,7 @@
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import type { CommitOutcome } from './replicated-log.ts'
 
-interface Waiting {
+interface PendingCommit {
   readonly atMs: number
   settled: boolean
   readonly expire: () => void
@@ -13,7 +13,7 @@ export class CommitDeadlines {
   readonly #clock: Clock
   readonly #timers: Timers
   /** In arrival order. Settled entries are removed when the timer reaches them. */
-  #queue: Waiting[] = []
+  #queue: PendingCommit[] = []
   #timer: Timer | undefined
   /** The number of unsettled commits, including those whose requests have timed out. */
   #open = 0
@@ -27,13 +27,13 @@ export class CommitDeadlines {
   within(committed: Promise<CommitOutcome>, timeoutMs: number): Promise<CommitOutcome | undefined> {
     return new Promise((resolve, reject) => {
       const atMs = this.#clock.monotonicMs() + timeoutMs
-      const waiting: Waiting = { atMs, settled: false, expire: () => resolve(undefined) }
+      const waiting: PendingCommit = { atMs, settled: false, expire: () => resolve(undefined) }
       this.#queue.push(waiting)
       this.#timer ??= this.#timers.after(timeoutMs, () => this.#expire())
       committed.then((outcome) => {
         waiting.settled = true
         this.#open--
-        if (this.#open === 0) this.#rest()
+        if (this.#open === 0) this.#clear()
         resolve(outcome)
       }, reject)
       this.#open++
@@ -42,11 +42,11 @@ export class CommitDeadlines {
 
   close(): void {
     for (const waiting of this.#queue) if (!waiting.settled) waiting.expire()
-    this.#rest()
+    this.#clear()
   }
 
   /** Cancels the timer and clears the queue, since nothing is waiting. */
-  #rest(): void {
+  #clear(): void {
     this.#timer?.cancel()
     this.#timer = undefined
     this.#queue = []

@@ -17,12 +17,12 @@ export function coordinatorRejectionCode(rejection: AppendRejection): ErrorCode 
   }
 }
 
-export function unknownErrorCode(reason: Extract<CommitOutcome, { kind: 'unknown' }>['reason']): ErrorCode {
+export function unknownOutcomeErrorCode(reason: Extract<CommitOutcome, { kind: 'unknown' }>['reason']): ErrorCode {
   return reason === 'quorum-lost' ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NOT_COORDINATOR
 }
 
 /** Maps a commit outcome, or undefined for a timeout, to an error code. An unknown outcome is never reported as success. */
 export function outcomeErrorCode(outcome: CommitOutcome | undefined): ErrorCode {
   if (outcome === undefined) return ErrorCode.COORDINATOR_NOT_AVAILABLE
-  return outcome.kind === 'committed' ? ErrorCode.NONE : unknownErrorCode(outcome.reason)
+  return outcome.kind === 'committed' ? ErrorCode.NONE : unknownOutcomeErrorCode(outcome.reason)
 }

@@ -31,25 +31,25 @@ function shardOver(log: ReplicatedLogDouble) {
     resign: () => events.push('resigns'),
   }
   const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
-  const shard = new CoordinatorPartition({ env, log, state, commitTimeoutMs: () => 5_000 })
-  shard.start()
-  return { shard, time, words, events }
+  const coordinator = new CoordinatorPartition({ env, log, state, commitTimeoutMs: () => 5_000 })
+  coordinator.start()
+  return { shard: coordinator, time, words, events }
 }
 
 test('a partition loads before it serves, and stops serving once another node may lead', async () => {
   const log = new ReplicatedLogDouble({ follower: true })
-  const { shard, time, events } = shardOver(log)
-  const answer = (): string => errorName(shard.unavailable)
+  const { shard: coordinator, time, events } = shardOver(log)
+  const answer = (): string => errorName(coordinator.unavailable)
   assert.equal(answer(), 'NOT_COORDINATOR')
   log.lead({ established: false })
   assert.equal(answer(), 'COORDINATOR_LOAD_IN_PROGRESS')
   log.commit()
   await time.settle()
-  assert.deepEqual([answer(), errorName(await shard.confirm())], ['NONE', 'NONE'])
+  assert.deepEqual([answer(), errorName(await coordinator.confirm())], ['NONE', 'NONE'])
   log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
-  assert.deepEqual([answer(), errorName(await shard.confirm())], ['NONE', 'COORDINATOR_NOT_AVAILABLE'])
+  assert.deepEqual([answer(), errorName(await coordinator.confirm())], ['NONE', 'COORDINATOR_NOT_AVAILABLE'])
   log.loseLeadership()
-  assert.deepEqual([answer(), errorName(await shard.confirm())], Array(2).fill('NOT_COORDINATOR'))
+  assert.deepEqual([answer(), errorName(await coordinator.confirm())], Array(2).fill('NOT_COORDINATOR'))
   assert.deepEqual(events, ['serves ', 'resigns'])
 })
 
@@ -69,11 +69,11 @@ test('malformed records and unknown record types are skipped', async () => {
 
 test('a timed-out write reports an unknown outcome, and is still applied when it commits', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time, words } = shardOver(log)
-  assert.equal(errorName(await shard.append(['a']).settled), 'NONE')
+  const { shard: coordinator, time, words } = shardOver(log)
+  assert.equal(errorName(await coordinator.append(['a']).settled), 'NONE')
   assert.deepEqual(words, ['a'])
   log.autoCommit = false
-  const { accepted, settled, ended } = shard.append(['b'])
+  const { accepted, settled, ended } = coordinator.append(['b'])
   const after = ended.then(() => words.push('ended'))
   assert.ok(accepted)
   await time.advance(5_000)
@@ -86,11 +86,11 @@ test('a timed-out write reports an unknown outcome, and is still applied when it
 
 test('a rejected write is not appended', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time } = shardOver(log)
-  const large = shard.append(['x'.repeat(16 * 1024 * 1024)])
+  const { shard: coordinator, time } = shardOver(log)
+  const large = coordinator.append(['x'.repeat(16 * 1024 * 1024)])
   assert.deepEqual([large.accepted, errorName(await large.settled)], [false, 'UNKNOWN_SERVER_ERROR'])
   log.refuseWith = 'storage-full'
-  const full = shard.append(['x'])
+  const full = coordinator.append(['x'])
   assert.deepEqual([full.accepted, errorName(await full.settled)], [false, 'NOT_COORDINATOR'])
   assert.equal(log.logEnd.offset, 0)
   await time.settle()
@@ -98,13 +98,13 @@ test('a rejected write is not appended', async () => {
 
 test('background writes are split into batches, and stop at the first rejection', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time, words, events } = shardOver(log)
+  const { shard: coordinator, time, words, events } = shardOver(log)
   const many = Array.from({ length: 2_500 }, (_, i) => String(i))
-  assert.equal(shard.appendInPieces(many), true)
+  assert.equal(coordinator.appendInBatches(many), true)
   await time.settle()
   assert.deepEqual(words, many)
   log.refuseWith = 'storage-full'
-  assert.equal(shard.appendInPieces(many), false)
+  assert.equal(coordinator.appendInBatches(many), false)
   await time.settle()
   assert.match(events.at(-1)!, /could not be written/)
   assert.equal(words.length, 2_500)
@@ -112,11 +112,11 @@ test('background writes are split into batches, and stop at the first rejection'
 
 test('timers fire only while the partition serves', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time, events } = shardOver(log)
+  const { shard: coordinator, time, events } = shardOver(log)
   events.splice(0)
   const begin = (name: string): void => {
-    shard.after(1_500, () => events.push(`${name} once`))
-    shard.every(
+    coordinator.after(1_500, () => events.push(`${name} once`))
+    coordinator.every(
       () => 1_000,
       () => events.push(`${name} again`),
     )
@@ -134,8 +134,8 @@ test('timers fire only while the partition serves', async () => {
 
 test('a periodic task stops with the leadership in which it began, even if the task itself ends that', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time, events } = shardOver(log)
-  shard.every(
+  const { shard: coordinator, time, events } = shardOver(log)
+  coordinator.every(
     () => 1_000,
     () => {
       events.push('due')
@@ -149,8 +149,8 @@ test('a periodic task stops with the leadership in which it began, even if the t
 
 test('R10: a log reset discards all applied state', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time, words } = shardOver(log)
-  await shard.append(['a']).settled
+  const { shard: coordinator, time, words } = shardOver(log)
+  await coordinator.append(['a']).settled
   log.loseLeadership({ leader: asNodeId(2) })
   log.beginAnew(asOffset(1))
   await time.settle()
@@ -159,22 +159,22 @@ test('R10: a log reset discards all applied state', async () => {
 
 test('a decision can wait for the pending writes of its key, or of the whole partition', async () => {
   const log = new ReplicatedLogDouble()
-  const { shard, time, words } = shardOver(log)
+  const { shard: coordinator, time, words } = shardOver(log)
   log.autoCommit = false
-  const offsets = [shard.append(['a', 'b'], { key: 'k' }), shard.append(['c'])]
+  const offsets = [coordinator.append(['a', 'b'], { key: 'k' }), coordinator.append(['c'])]
   assert.deepEqual(
     offsets.map(({ baseOffset }) => baseOffset),
     [0, 2],
   )
-  assert.equal(shard.pendingWrite('other'), undefined)
-  assert.equal(errorName(await shard.flushed('other')), 'NONE')
-  const late = shard.flushed('k')
+  assert.equal(coordinator.pendingWrite('other'), undefined)
+  assert.equal(errorName(await coordinator.flushed('other')), 'NONE')
+  const late = coordinator.flushed('k')
   await time.advance(5_000)
   assert.equal(errorName(await late), 'COORDINATOR_NOT_AVAILABLE')
-  const pending = shard.pendingWrite('k')
+  const pending = coordinator.pendingWrite('k')
   assert.ok(pending !== undefined, 'a write is pending beyond its timeout')
-  const waits = [pending, shard.flushed()]
+  const waits = [pending, coordinator.flushed()]
   log.commit()
   assert.deepEqual(await Promise.all(waits), [undefined, 0])
-  assert.deepEqual([words, shard.pendingWrite('k')], [['a', 'b', 'c'], undefined])
+  assert.deepEqual([words, coordinator.pendingWrite('k')], [['a', 'b', 'c'], undefined])
 })

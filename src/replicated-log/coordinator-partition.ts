@@ -10,7 +10,7 @@ import { type BatchOptions, buildBatch } from '../records/build.ts'
 import type { LogRecord } from '../records/read.ts'
 import { AppliedLog } from './applied-log.ts'
 import { CommitDeadlines } from './commit-deadlines.ts'
-import { outcomeErrorCode, coordinatorRejectionCode, unknownErrorCode } from './coordinator-errors.ts'
+import { outcomeErrorCode, coordinatorRejectionCode, unknownOutcomeErrorCode } from './coordinator-errors.ts'
 import { readRecordBatches, type RecordBatch } from './record-batches.ts'
 import type { CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
@@ -84,7 +84,7 @@ interface PendingWrite {
 /** Large, because a group generation with all its subscriptions and assignments is one record. Kafka has a similar limit. */
 const BATCH_BYTES_MAX = 16 * 1024 * 1024
 /** The most entries in one background batch, so that it does not delay client writes. */
-const PIECE_ENTRIES_MAX = 1000
+const BACKGROUND_BATCH_ENTRIES_MAX = 1000
 
 export class CoordinatorPartition<Entry> {
   readonly #options: CoordinatorPartitionOptions<Entry>
@@ -149,7 +149,7 @@ export class CoordinatorPartition<Entry> {
   async confirm(): Promise<ErrorCode> {
     if (this.unavailable !== ErrorCode.NONE) return this.unavailable
     const confirmed = await this.#options.log.readBarrier()
-    if (confirmed.kind !== 'committed') return unknownErrorCode(confirmed.reason)
+    if (confirmed.kind !== 'committed') return unknownOutcomeErrorCode(confirmed.reason)
     return (await this.#applied.caughtUp()) ? this.unavailable : ErrorCode.NOT_COORDINATOR
   }
 
@@ -170,7 +170,7 @@ export class CoordinatorPartition<Entry> {
     )
     if (result.kind === 'rejected') return refused(coordinatorRejectionCode(result.reason))
     const { ended } = this.#track(result.committed, options.key)
-    return { accepted: true, baseOffset, settled: this.#inTime(result.committed), ended }
+    return { accepted: true, baseOffset, settled: this.#errorCodeWithinTimeout(result.committed), ended }
   }
 
   /**
@@ -187,10 +187,10 @@ export class CoordinatorPartition<Entry> {
    */
   flushed(key?: string): Promise<ErrorCode> {
     const last = key === undefined ? this.#lastWrite : this.#lastWrites.get(key)
-    return last === undefined ? Promise.resolve(this.unavailable) : this.#inTime(last.committed)
+    return last === undefined ? Promise.resolve(this.unavailable) : this.#errorCodeWithinTimeout(last.committed)
   }
 
-  #inTime(committed: Promise<CommitOutcome>): Promise<ErrorCode> {
+  #errorCodeWithinTimeout(committed: Promise<CommitOutcome>): Promise<ErrorCode> {
     return this.#deadlines.within(committed, this.#options.commitTimeoutMs()).then(outcomeErrorCode)
   }
 
@@ -206,10 +206,10 @@ export class CoordinatorPartition<Entry> {
   }
 
   /** Appends background entries in bounded batches. Returns false if a batch was rejected; the caller must retry the rest later. */
-  appendInPieces(entries: readonly Entry[]): boolean {
+  appendInBatches(entries: readonly Entry[]): boolean {
     const { env, log } = this.#options
-    for (let i = 0; i < entries.length; i += PIECE_ENTRIES_MAX) {
-      const { accepted, settled } = this.append(entries.slice(i, i + PIECE_ENTRIES_MAX))
+    for (let i = 0; i < entries.length; i += BACKGROUND_BATCH_ENTRIES_MAX) {
+      const { accepted, settled } = this.append(entries.slice(i, i + BACKGROUND_BATCH_ENTRIES_MAX))
       void settled.then((error) => {
         if (error === ErrorCode.NONE) return
         env.log.warn('a cleanup record of the coordinator could not be written', { log: log.id, error })

@@ -1,9 +1,9 @@
 // Metrics of a node's replicated logs: commit latency, elections and their reasons, and leader changes.
 
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
-import { SECONDS } from '../base/metrics/buckets.ts'
+import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
-import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import type { RaftRole } from '../raft/roles.ts'
 
@@ -21,7 +21,7 @@ type ElectionReason =
 export class LogMetrics {
   readonly clock: Clock
   readonly commits: Histogram
-  readonly elections: Labelled<Counter>
+  readonly elections: LabelledInstruments<Counter>
   readonly leaderChanges: Counter
   readonly isUp: (node: NodeId) => boolean
 
@@ -33,7 +33,7 @@ export class LogMetrics {
         name: 'chronik_commit_duration_seconds',
         help: 'Time from an append on the leader until it is durable on a majority of the replicas',
       },
-      SECONDS,
+      SECONDS_BUCKETS,
     )
     this.elections = metrics.counters({
       name: 'chronik_elections_total',
@@ -48,7 +48,7 @@ export class LogMetrics {
 }
 
 /** Counts elections and leader changes from the role changes of one replica. */
-export class RoleWatch {
+export class ElectionMetricsRecorder {
   readonly #metrics: LogMetrics
   #role: RaftRole = 'follower'
   #term: LeaderEpoch | undefined

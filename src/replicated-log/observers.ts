@@ -3,7 +3,7 @@
 import type { Host } from '../env/env.ts'
 import type { LogObserver } from './replicated-log.ts'
 
-export class Observers {
+export class LogObserverList {
   readonly #host: Pick<Host, 'fatal'>
   /** Copy-on-write, so that an observer may unsubscribe while others are being called. */
   #all: readonly LogObserver[] = []

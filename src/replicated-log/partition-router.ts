@@ -14,11 +14,11 @@ export interface RoutedPartition {
 
 /** The serving coordinator partition for a key, or the error code if there is none. */
 export type Route<Shard> =
-  | { readonly shard: Shard; readonly errorCode: typeof ErrorCode.NONE }
-  | { readonly shard: undefined; readonly errorCode: ErrorCode }
+  | { readonly coordinatorPartition: Shard; readonly errorCode: typeof ErrorCode.NONE }
+  | { readonly coordinatorPartition: undefined; readonly errorCode: ErrorCode }
 
 /** The result for FindCoordinator: the partition whose leader is the key's coordinator. */
-export interface FoundPartition {
+export interface CoordinatorLookup {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   /** -1 on an error. */
@@ -41,7 +41,7 @@ export interface PartitionRouterOptions<Shard> {
 
 export class PartitionRouter<Shard extends RoutedPartition> {
   readonly #options: PartitionRouterOptions<Shard>
-  readonly #shards = new Map<number, Shard>()
+  readonly #partitions = new Map<number, Shard>()
   #closed = false
 
   constructor(options: PartitionRouterOptions<Shard>) {
@@ -50,44 +50,46 @@ export class PartitionRouter<Shard extends RoutedPartition> {
 
   /** Registers a local replica of the partition. */
   add(partition: number, log: ReplicatedLog): void {
-    if (this.#closed || this.#shards.has(partition)) return
-    this.#shards.set(partition, this.#options.open(log))
+    if (this.#closed || this.#partitions.has(partition)) return
+    this.#partitions.set(partition, this.#options.open(log))
   }
 
   /** Closes the partition because its local replica is being removed. */
   remove(partition: number): void {
-    this.#shards.get(partition)?.close()
-    this.#shards.delete(partition)
+    this.#partitions.get(partition)?.close()
+    this.#partitions.delete(partition)
   }
 
   close(): void {
     this.#closed = true
-    for (const shard of this.#shards.values()) shard.close()
-    this.#shards.clear()
+    for (const shard of this.#partitions.values()) shard.close()
+    this.#partitions.clear()
   }
 
   /** Returns all local partitions, whether or not they are serving. */
   all(): Iterable<Shard> {
-    return this.#shards.values()
+    return this.#partitions.values()
   }
 
   /** Returns the local partition with this index, whether or not it is serving. */
   at(partition: number): Shard | undefined {
-    return this.#shards.get(partition)
+    return this.#partitions.get(partition)
   }
 
   route(key: string): Route<Shard> {
     const { topic } = this.#options
     const count = this.#closed ? undefined : topic.partitionCount()
-    if (count === undefined) return noShard(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    const shard = this.#shards.get(topic.partitionOf(key, count))
-    if (shard === undefined) return noShard(ErrorCode.NOT_COORDINATOR)
+    if (count === undefined) return noRoute(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    const shard = this.#partitions.get(topic.partitionOf(key, count))
+    if (shard === undefined) return noRoute(ErrorCode.NOT_COORDINATOR)
     const { unavailable } = shard
-    return unavailable === ErrorCode.NONE ? { shard, errorCode: ErrorCode.NONE } : noShard(unavailable)
+    return unavailable === ErrorCode.NONE
+      ? { coordinatorPartition: shard, errorCode: ErrorCode.NONE }
+      : noRoute(unavailable)
   }
 
   /** Finds the key's partition. Creates the topic if it is missing, and returns COORDINATOR_NOT_AVAILABLE until it exists. */
-  async find(key: string): Promise<FoundPartition> {
+  async find(key: string): Promise<CoordinatorLookup> {
     const { log, topic } = this.#options
     if (topic.partitionCount() === undefined) {
       const error = await topic.create()
@@ -103,6 +105,6 @@ export class PartitionRouter<Shard extends RoutedPartition> {
   }
 }
 
-function noShard(errorCode: ErrorCode) {
+function noRoute(errorCode: ErrorCode) {
   return { shard: undefined, errorCode }
 }

@@ -5,7 +5,7 @@ import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
-import { mayDeleteReplica, tombstoneOf } from '../raft/removal.ts'
+import { mayDeleteReplica, replicaTombstoneOf } from '../raft/removal.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { declareReplicationMetrics } from '../replication/replication-metrics.ts'
 import { LogMetrics } from './log-metrics.ts'
@@ -123,7 +123,7 @@ export class RaftLogHost implements LogHost {
       assert(log !== undefined && !this.#closed, () => `${id} opened while its host closed`)
       this.#logs.set(id, log)
       // A suspect sole voter never becomes leader (law R5).
-      if (group.isSoleVoter && !group.raft.suspect) await leadership(log)
+      if (group.isSoleVoter && !group.raft.suspect) await whenEstablishedLeader(log)
       return log
     } finally {
       this.#opening.delete(id)
@@ -152,7 +152,7 @@ export class RaftLogHost implements LogHost {
     )
     const hardState = { ...stored.hardState, term: raft.term }
     this.#shut(id)
-    this.#node.store.drop(id, tombstoneOf({ self: this.nodeId, epoch, hardState }))
+    this.#node.store.drop(id, replicaTombstoneOf({ self: this.nodeId, epoch, hardState }))
     await stored.settled()
   }
 
@@ -185,7 +185,7 @@ export class RaftLogHost implements LogHost {
 }
 
 /** Resolves when the log is an established leader or is closed. A sole voter's election needs only its own disk. */
-function leadership(log: RaftLog): Promise<void> {
+function whenEstablishedLeader(log: RaftLog): Promise<void> {
   return new Promise((resolve) => {
     const established = (): boolean => log.role.kind === 'leader' && log.role.established
     if (established()) return resolve()

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../base/brand.ts'
 import { baseOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
-import { aloneIn, aloneOver } from './testing/alone.ts'
+import { soleVoterOf, standaloneLogHost } from './testing/alone.ts'
 import { opaqueBatch } from './testing/batches.ts'
 import { MemoryStore } from '../storage/testing/memory-store.ts'
 
@@ -14,9 +14,9 @@ const spec = {
   id,
   directory: 't-0',
   config: { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 },
-  voters: aloneIn(new MemoryStore()),
+  voters: soleVoterOf(new MemoryStore()),
 }
-const hostOver = (store: MemoryStore) => aloneOver(store)
+const hostOver = (store: MemoryStore) => standaloneLogHost(store)
 
 function appended(log: ReplicatedLog, batch: Uint8Array) {
   const result = log.append(batch)
@@ -172,7 +172,7 @@ test('the log start advances at most to the commit, and observers are notified',
 test('an observer that fails ends the process', async () => {
   const store = new MemoryStore()
   const deaths: string[] = []
-  const host = aloneOver(store, {
+  const host = standaloneLogHost(store, {
     fatal(message) {
       deaths.push(message)
       throw new Error(message)

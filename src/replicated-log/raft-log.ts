@@ -1,7 +1,7 @@
 // Implements `ReplicatedLog` on Raft: the view that state machines and partitions have of one group's local replica.
 
 import { assert } from '../base/assert.ts'
-import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
+import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
@@ -19,17 +19,17 @@ import type {
   TxnIndexStore,
 } from '../storage/store.ts'
 import { COMMITTED, CommitWaiters } from './commit-waiters.ts'
-import { type LogMetrics, RoleWatch } from './log-metrics.ts'
-import { Observers } from './observers.ts'
+import { type LogMetrics, ElectionMetricsRecorder } from './log-metrics.ts'
+import { LogObserverList } from './observers.ts'
 import type { AppendResult, CommitOutcome, LogObserver, OnCommit, ReplicatedLog, Role } from './replicated-log.ts'
 
 export class RaftLog implements ReplicatedLog, GroupListener {
   readonly id: LogId
   readonly #group: RaftGroup
   readonly #waiters: CommitWaiters
-  readonly #watch: RoleWatch | undefined
-  readonly #observers: Observers
-  #holding: Holding[] = []
+  readonly #watch: ElectionMetricsRecorder | undefined
+  readonly #observers: LogObserverList
+  #replicaCountWaiters: ReplicaCountWaiter[] = []
   #role: Role
   #highWatermark: Offset
   /** Resolves when the first observer is added. */
@@ -39,9 +39,9 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   constructor(group: RaftGroup, host: Pick<Host, 'fatal'>, metrics?: LogMetrics) {
     this.id = group.id
     this.#waiters = new CommitWaiters(metrics)
-    this.#watch = metrics && new RoleWatch(metrics)
+    this.#watch = metrics && new ElectionMetricsRecorder(metrics)
     this.#group = group
-    this.#observers = new Observers(host)
+    this.#observers = new LogObserverList(host)
     this.#role = roleOf(group)
     this.#highWatermark = group.raft.commit.offset
   }
@@ -70,7 +70,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#group.stored.logStart
   }
 
-  get localStart(): LocalStart {
+  get localStart(): LocalLogStartOffset {
     return this.#group.stored.localStart
   }
 
@@ -141,7 +141,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     if (outcome.kind !== 'committed' || this.#group.followers.holders(position) >= voters) return outcome
     if (this.#state === 'ended') return CLOSED
     if (this.#role.kind !== 'leader') return LOST
-    return new Promise((settle) => this.#holding.push({ position, voters, settle }))
+    return new Promise((settle) => this.#replicaCountWaiters.push({ position, voters, settle }))
   }
 
   /** A leader that is not established yet first waits for its epoch start to commit, because until then its commit may be stale. */
@@ -211,7 +211,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     this.#state = 'ended'
     this.#role = { kind: 'follower', epoch: this.#role.epoch, leader: undefined }
     this.#waiters.fail('closed')
-    this.#failHolding(CLOSED)
+    this.#failReplicaCountWaiters(CLOSED)
     this.#observers.notify((observer) => observer.onClosed?.())
   }
 
@@ -269,16 +269,17 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   }
 
   onAcknowledged(): void {
-    if (this.#holding.length === 0) return
-    const holding = this.#holding
-    const isHeld = ({ position, voters }: Holding): boolean => this.#group.followers.holders(position) >= voters
-    this.#holding = holding.filter((each) => !isHeld(each))
+    if (this.#replicaCountWaiters.length === 0) return
+    const holding = this.#replicaCountWaiters
+    const isHeld = ({ position, voters }: ReplicaCountWaiter): boolean =>
+      this.#group.followers.holders(position) >= voters
+    this.#replicaCountWaiters = holding.filter((each) => !isHeld(each))
     for (const each of holding) if (isHeld(each)) each.settle(COMMITTED)
   }
 
-  #failHolding(outcome: CommitOutcome): void {
-    const holding = this.#holding
-    this.#holding = []
+  #failReplicaCountWaiters(outcome: CommitOutcome): void {
+    const holding = this.#replicaCountWaiters
+    this.#replicaCountWaiters = []
     for (const { settle } of holding) settle(outcome)
   }
 
@@ -292,14 +293,14 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     if (before.kind === 'leader' && (now.kind !== 'leader' || now.epoch !== before.epoch)) {
       const reason = now.epoch === before.epoch ? 'quorum-lost' : 'leadership-lost'
       this.#waiters.fail(reason)
-      this.#failHolding({ kind: 'unknown', reason })
+      this.#failReplicaCountWaiters({ kind: 'unknown', reason })
     }
     this.#observers.notify((observer) => observer.onRoleChanged?.(now))
   }
 }
 
 /** A pending `whenHeld` call, which waits for more voters than a majority. */
-interface Holding {
+interface ReplicaCountWaiter {
   readonly position: Position
   readonly voters: number
   readonly settle: (outcome: CommitOutcome) => void

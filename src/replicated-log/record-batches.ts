@@ -2,7 +2,7 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import {
-  batchesIn,
+  batchPositionsIn,
   isControlAt,
   isTransactionalAt,
   nextOffsetAt,
@@ -25,7 +25,7 @@ export interface RecordBatch {
 /** Decodes concatenated batches. Control batches take offsets but are returned without records. Throws BadBatchError. */
 export function readRecordBatches(batches: Uint8Array): RecordBatch[] {
   const read: RecordBatch[] = []
-  for (const at of batchesIn(batches)) {
+  for (const at of batchPositionsIn(batches)) {
     const marker = markerAt(batches, at)
     read.push({
       records: isControlAt(batches, at) ? [] : [...recordsOf(batches, at)],

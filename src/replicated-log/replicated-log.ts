@@ -2,7 +2,7 @@
 // node and several in a cluster; `raft-log.ts` implements it. Every state change above it follows decide → append → apply: nothing
 // takes effect, and no response is sent, before the commit.
 
-import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
+import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { EpochTable } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
@@ -93,7 +93,7 @@ export interface ReplicatedLog {
   /** The log start offset, which is the first offset that consumers can read. */
   readonly logStart: Offset
   /** The first offset on this replica's disk (see StoredLog.localStart). Local reads, compaction and replay begin there. */
-  readonly localStart: LocalStart
+  readonly localStart: LocalLogStartOffset
   /** The end of the local log, including appends that are not durable yet. */
   readonly logEnd: Position
   /** The commit offset as this replica knows it. Everything below it is durable on a majority. */

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
 import { stampBatches } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
-import { aloneIn, aloneOver } from './testing/alone.ts'
+import { soleVoterOf, standaloneLogHost } from './testing/alone.ts'
 import { ReplicatedStateMachine, type StateDefinition } from './state-machine.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 import { StoreError } from '../storage/store.ts'
@@ -200,11 +200,11 @@ test('with a single voter, a restart replays all acknowledged commands', async (
     id: asLogId('words-0'),
     directory: 'words-0',
     config: { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 },
-    voters: aloneIn(store),
+    voters: soleVoterOf(store),
   }
   const open = async () => {
     const time = new FakeClock()
-    const host = aloneOver(store, { time })
+    const host = standaloneLogHost(store, { time })
     const log = await host.open(spec)
     const machine = new ReplicatedStateMachine({ log, definition, env: time })
     machine.start()

@@ -19,7 +19,7 @@ const utf8 = new TextDecoder()
 export const hasConfiguration = (starts: readonly EpochStart[]): boolean =>
   starts.some(({ voters }) => voters !== undefined)
 
-export function writeStarts(writer: Writer, starts: readonly EpochStart[], withVoters: boolean): void {
+export function writeEpochStarts(writer: Writer, starts: readonly EpochStart[], withVoters: boolean): void {
   writer.uint32(starts.length)
   let before: VoterSet | undefined
   for (const { epoch, start, voters } of starts) {
@@ -45,7 +45,7 @@ function writeVoters(writer: Writer, voters?: VoterSet, before?: VoterSet): void
 }
 
 /** Throws ProtocolError. */
-export function readStarts(reader: Reader, withVoters: boolean): EpochStart[] {
+export function readEpochStarts(reader: Reader, withVoters: boolean): EpochStart[] {
   const count = reader.uint32()
   reader.claimElements(count, EPOCH_START_BYTES)
   const starts: EpochStart[] = []

@@ -1,7 +1,7 @@
 // Routes incoming frames to the Raft groups that they name, and defers the senders of frames for groups that are not open yet.
 
 import type { LogId, NodeId } from '../base/brand.ts'
-import { voterOf } from '../base/directory-id.ts'
+import { originalDirectoryId } from '../base/directory-id.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import type { NodeIdentity } from '../peers/transport/transport.ts'
@@ -62,7 +62,7 @@ export class GroupRouter {
   }
 
   #onBatchedFrame(from: NodeIdentity, frame: Uint8Array): void {
-    const voter = voterOf(from.directoryId)
+    const voter = originalDirectoryId(from.directoryId)
     for (let at = 0; at < frame.length;) {
       const entry = readEntry(frame, at)
       const { keyAt, keyEnd } = entry
@@ -82,7 +82,7 @@ export class GroupRouter {
       this.#unknown.onMessage(from.nodeId, message.group, message.message)
       return
     }
-    if (!group.peers.admits(from.nodeId, voterOf(from.directoryId))) return
+    if (!group.peers.admits(from.nodeId, originalDirectoryId(from.directoryId))) return
     group.receive(from.nodeId, message)
   }
 }

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MeasuredTiming } from './measured-timing.ts'
+import { AdaptiveRaftTiming } from './measured-timing.ts'
 import { DEFAULT_TIMING } from './options.ts'
 
 test('a fast disk changes nothing, and a slow one extends every timeout that waits for votes', () => {
   let syncMs = 4
-  const timing = new MeasuredTiming(DEFAULT_TIMING, () => syncMs)
+  const timing = new AdaptiveRaftTiming(DEFAULT_TIMING, () => syncMs)
   const { rankStepMs, retryMs, claimMs, quorumMs, deferMs, transferMs } = DEFAULT_TIMING
   const all = () => [
     ...[timing.rankStepMs, timing.retryMs, timing.claimMs],

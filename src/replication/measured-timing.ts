@@ -4,7 +4,7 @@
 
 import type { RaftTiming } from '../raft/raft.ts'
 
-export class MeasuredTiming implements RaftTiming {
+export class AdaptiveRaftTiming implements RaftTiming {
   readonly #least: RaftTiming
   readonly #syncMs: () => number
 

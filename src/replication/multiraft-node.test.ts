@@ -338,7 +338,7 @@ test('a node that stops waits for a successor, unless all others that are up sto
     for (const id of down) cluster.peer(id).host.kill()
     await cluster.pass(100)
     const isTold = (peer: number): boolean => told.some((id) => id === peer)
-    t.mock.method(cluster.node.cluster.stopOrder, 'isTold', isTold)
+    t.mock.method(cluster.node.cluster.stopOrder, 'isStopRequested', isTold)
     const beforeMs = cluster.simulation.nowMs
     await cluster.simulation.settle(cluster.node.leave(100))
     assert.equal(cluster.simulation.nowMs > beforeMs, waits, `${told.join()} are told`)

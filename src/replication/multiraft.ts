@@ -6,10 +6,10 @@ import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { KNOWN_LEVELS, Level } from '../base/format-level.ts'
 import { ClusterNode, type ClusterHandlers } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
-import { tombstoneOf } from '../raft/removal.ts'
+import { replicaTombstoneOf } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
 import type { LogConfig, Store, StoredLog } from '../storage/store.ts'
-import { CATCH_UPS_RPC, CatchUps } from './catch-up/catch-ups.ts'
+import { CATCH_UPS_RPC, CatchUpReporter } from './catch-up/catch-ups.ts'
 import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from './group/descriptor.ts'
 import { RaftGroup } from './group/group.ts'
 import type { GroupListener } from './group/group-listener.ts'
@@ -17,7 +17,7 @@ import { GroupRouter } from './group-router.ts'
 import { ReplicaServices } from './replica-services.ts'
 import { InSyncView } from './leader/in-sync-view.ts'
 import { LeaderTransfers } from './leader/leader-transfers.ts'
-import type { AloneOptions, MultiRaftOptions } from './options.ts'
+import type { StandaloneRaftOptions, MultiRaftOptions } from './options.ts'
 import { QuorumDescriptions } from './leader/quorum.ts'
 
 export interface GroupSpec {
@@ -42,12 +42,12 @@ export class MultiRaft {
   readonly isr: InSyncView
   readonly transfers: LeaderTransfers
   readonly quorums: QuorumDescriptions
-  readonly catchUps: CatchUps
+  readonly catchUps: CatchUpReporter
   readonly #groups = new Map<LogId, RaftGroup>()
   readonly #router: GroupRouter
   #closed = false
 
-  private constructor(options: AloneOptions, peers: readonly NodeId[]) {
+  private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[]) {
     const { env, nodeId, store, levels = KNOWN_LEVELS } = options
     const cluster = new ClusterNode({ env, nodeId, store, peers, levels })
     const { calls } = cluster
@@ -85,7 +85,7 @@ export class MultiRaft {
     }
     this.transfers = new LeaderTransfers(leaders)
     this.quorums = new QuorumDescriptions(leaders)
-    this.catchUps = new CatchUps({
+    this.catchUps = new CatchUpReporter({
       calls,
       peers: () =>
         cluster.peers.filter((peer) => cluster.isUp(peer) && CATCH_UPS_RPC.isSupportedBy(cluster.buildOf(peer))),
@@ -94,7 +94,7 @@ export class MultiRaft {
   }
 
   /** Creates a standalone node. Every group has one voter, and there is no Raft listener. */
-  static alone(options: AloneOptions): MultiRaft {
+  static standalone(options: StandaloneRaftOptions): MultiRaft {
     return new MultiRaft(options, [])
   }
 
@@ -130,7 +130,7 @@ export class MultiRaft {
       onClaim: (group, leader, epoch) => this.#groups.get(group)?.claimed(leader, epoch),
       onClaimGone: (group, leader) => this.#groups.get(group)?.claimGone(leader),
       onHigherEpoch: (group, epoch, from) => this.#groups.get(group)?.higherEpoch(from, epoch),
-      epochOf: (group) => this.#groups.get(group)?.vouchedEpoch,
+      epochOf: (group) => this.#groups.get(group)?.trustedEpoch,
       onFit: (fit) => {
         for (const group of this.#groups.values()) group.setFit(fit)
       },
@@ -200,7 +200,9 @@ export class MultiRaft {
    */
   #create({ id, directory, config, descriptor, recordedEpoch: epoch }: GroupSpec): StoredLog {
     const tombstone =
-      epoch === undefined ? undefined : { ...tombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
+      epoch === undefined
+        ? undefined
+        : { ...replicaTombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
     const encoded = encodeDescriptor(descriptor)
     return this.store.create(id, { directory, config, descriptor: encoded, tombstone })
   }
@@ -233,7 +235,7 @@ export class MultiRaft {
     this.cluster.leave()
     // If all live peers are stopping too, none would accept a leadership.
     const { peers, stopOrder } = this.cluster
-    if (peers.every((peer) => !this.cluster.isUp(peer) || stopOrder.isTold(peer))) return
+    if (peers.every((peer) => !this.cluster.isUp(peer) || stopOrder.isStopRequested(peer))) return
     await this.transfers.handOver({ withinMs })
   }
 

@@ -1,7 +1,7 @@
 // The options and default timeouts of a node's replication layer.
 
 import type { NodeId } from '../base/brand.ts'
-import type { LevelRange } from '../base/format-level.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import type { Env } from '../env/env.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import type { Store } from '../storage/store.ts'
@@ -10,17 +10,17 @@ import type { ClusterTiming } from '../peers/cluster-node.ts'
 import type { Encryption } from '../peers/transport/encryption.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
 
-export interface AloneOptions {
+export interface StandaloneRaftOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host'> & Partial<Pick<Env, 'log'>>
   readonly nodeId: NodeId
   readonly store: Store
   readonly timing: MultiRaftTiming
   readonly observer?: GroupObserver
   /** The supported feature levels. Defaults to those of this build; tests override it. */
-  readonly levels?: LevelRange
+  readonly levels?: FeatureLevelRange
 }
 
-export interface MultiRaftOptions extends AloneOptions {
+export interface MultiRaftOptions extends StandaloneRaftOptions {
   readonly env: Env
   readonly cluster: {
     readonly listen: { readonly host: string; readonly port: number }

@@ -2,12 +2,12 @@
 // and their access to the peers.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import { isKnown, Level } from '../base/format-level.ts'
+import { isLevelInRange, Level } from '../base/format-level.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import type { EntrySpace } from '../peers/transport/frame-builder.ts'
-import type { FrameNotes } from '../peers/transport/frames.ts'
+import type { FrameSendOptions } from '../peers/transport/frames.ts'
 import type { Lane } from '../peers/transport/transport.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
@@ -15,20 +15,20 @@ import type { RaftTiming } from '../raft/raft.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
 import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
-import { DiskReads } from './catch-up/disk-reads.ts'
+import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { GroupNode } from './group/group-node.ts'
-import { Healing } from './loss/healing.ts'
-import { MeasuredTiming } from './measured-timing.ts'
+import { ReplicaRepairer } from './loss/healing.ts'
+import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
-import type { AloneOptions } from './options.ts'
-import { RemoteStarts } from './catch-up/remote-starts.ts'
-import { Wakeups } from './wakeups.ts'
+import type { StandaloneRaftOptions } from './options.ts'
+import { TieredStartVerifier } from './catch-up/remote-starts.ts'
+import { RaftGroupScheduler } from './wakeups.ts'
 
 /** The most snapshots that this node sends concurrently, across all peers and groups. */
 const INSTALLS_MAX = 2
 
-export interface ReplicaServicesOptions extends Pick<AloneOptions, 'env' | 'store' | 'timing' | 'observer'> {
+export interface ReplicaServicesOptions extends Pick<StandaloneRaftOptions, 'env' | 'store' | 'timing' | 'observer'> {
   readonly cluster: ClusterNode
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Moves the group's leadership to another node, if one can take it. */
@@ -42,16 +42,16 @@ export class ReplicaServices implements GroupNode {
   readonly clock: Clock
   readonly random: Random
   readonly timing: RaftTiming
-  readonly diskReads = new DiskReads()
+  readonly diskReads = new CatchUpReadScheduler()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
-  readonly remoteStarts: RemoteStarts
+  readonly remoteStarts: TieredStartVerifier
   readonly observer: GroupObserver | undefined
   /** As `GroupNode.established`. Must not step the group. */
   onEstablished: ((group: RaftGroup) => void) | undefined
-  readonly #host: AloneOptions['env']['host']
-  readonly #wakeups: Wakeups
-  readonly #healing: Healing
+  readonly #host: StandaloneRaftOptions['env']['host']
+  readonly #scheduler: RaftGroupScheduler
+  readonly #healing: ReplicaRepairer
   #isRaisingLevel = false
   #closed = false
 
@@ -61,19 +61,19 @@ export class ReplicaServices implements GroupNode {
     this.store = store
     this.clock = env.clock
     this.random = env.random
-    this.timing = new MeasuredTiming(timing, () => cluster.syncMs)
+    this.timing = new AdaptiveRaftTiming(timing, () => cluster.syncMs)
     this.observer = observer
     this.#host = env.host
     this.cluster = cluster
-    this.#wakeups = new Wakeups(env, () => cluster.flush('data'))
-    this.#healing = new Healing({ env, calls, groupOf, handOver })
+    this.#scheduler = new RaftGroupScheduler(env, () => cluster.flush('data'))
+    this.#healing = new ReplicaRepairer({ env, calls, groupOf, handOver })
     this.throttle = new CatchUpThrottle({
       env,
       calls,
       grantsCredit: (peer) => CATCH_UP_CREDIT_RPC.isSupportedBy(cluster.buildOf(peer)),
       failed: (what, error) => this.failed(what, error),
     })
-    this.remoteStarts = new RemoteStarts({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
+    this.remoteStarts = new TieredStartVerifier({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
   }
 
   isUp(node: NodeId): boolean {
@@ -89,14 +89,14 @@ export class ReplicaServices implements GroupNode {
   /** Checks the peer's actual build, because a node may run an older build again even after the cluster's feature level was raised. */
   knowsLevel(node: NodeId, level: number): boolean {
     const build = this.cluster.buildOf(node)
-    return build !== undefined && isKnown(build.levels, level)
+    return build !== undefined && isLevelInRange(build.levels, level)
   }
 
   mayLead(node: NodeId): boolean {
     return this.cluster.mayLead(node)
   }
 
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     return this.cluster.send(to, lane, frame, notes)
   }
 
@@ -108,15 +108,15 @@ export class ReplicaServices implements GroupNode {
 
   markDirty(group: RaftGroup): void {
     // A standalone node has no peers to send to.
-    if (this.cluster.liveness !== undefined) this.#wakeups.markDirty(group)
+    if (this.cluster.liveness !== undefined) this.#scheduler.markDirty(group)
   }
 
   commitWaits(group: RaftGroup): void {
-    this.#wakeups.commitWaits(group)
+    this.#scheduler.commitWaits(group)
   }
 
   deadlineMoved(group: RaftGroup): void {
-    this.#wakeups.deadlineMoved(group)
+    this.#scheduler.deadlineMoved(group)
   }
 
   claim(group: LogId, epoch: LeaderEpoch): void {
@@ -162,13 +162,13 @@ export class ReplicaServices implements GroupNode {
 
   /** Called after the group was closed. */
   forget(group: RaftGroup): void {
-    this.#wakeups.shut(group)
+    this.#scheduler.shut(group)
     this.termChanged(group.id)
   }
 
   close(): void {
     this.#closed = true
-    this.#wakeups.close()
+    this.#scheduler.close()
     this.throttle.close()
     this.#healing.close()
   }

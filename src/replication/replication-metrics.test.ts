@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Metrics, type Series } from '../base/metrics/registry.ts'
+import { Metrics, type MetricSeries } from '../base/metrics/registry.ts'
 import type { RaftGroup } from './group/group.ts'
 import { declareReplicationMetrics } from './replication-metrics.ts'
 import { LoneGroup } from './testing/lone-group.ts'
@@ -11,7 +11,7 @@ const LAG = 'chronik_follower_lag_records'
 const SUSPECT = 'chronik_suspect_replicas'
 
 /** Reads all series of a metric family. An `undefined` entry marks a point where the reader yields to the event loop. */
-function read(name: string, groups: readonly RaftGroup[]): (Series | undefined)[] {
+function read(name: string, groups: readonly RaftGroup[]): (MetricSeries | undefined)[] {
   const metrics = new Metrics()
   declareReplicationMetrics(metrics, { groups: () => groups, services: { throttle: { sentBytes: 0 } } })
   const family = metrics.families().find((one) => one.name === name)

@@ -1,9 +1,9 @@
 // Replication metrics: catch-up bytes, follower lag in the groups that this node leads, and suspect replicas.
 
 import type { NodeId } from '../base/brand.ts'
-import type { Metrics, Pause } from '../base/metrics/registry.ts'
+import type { Metrics, ScrapeYieldPoint } from '../base/metrics/registry.ts'
 import { comparePositions } from '../base/position.ts'
-import { NOTHING } from '../raft/durability.ts'
+import { EMPTY_LOG_POSITION } from '../raft/durability.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { MultiRaft } from './multiraft.ts'
 
@@ -63,12 +63,12 @@ function addLags({ raft, stored }: RaftGroup, lags: Map<NodeId, number>): void {
   for (const [nodeId, { match }] of raft.followers) {
     // Skip learners, which are expected to lag.
     if (!raft.voters.has(nodeId)) continue
-    const lag = raft.end.offset - (comparePositions(match, NOTHING) > 0 ? match.offset : epochStart)
+    const lag = raft.end.offset - (comparePositions(match, EMPTY_LOG_POSITION) > 0 ? match.offset : epochStart)
     lags.set(nodeId, (lags.get(nodeId) ?? 0) + lag)
   }
 }
 
-function* inTurns(groups: Iterable<RaftGroup>): Iterable<RaftGroup | Pause> {
+function* inTurns(groups: Iterable<RaftGroup>): Iterable<RaftGroup | ScrapeYieldPoint> {
   let seen = 0
   for (const group of groups) {
     yield group

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
-import { Wakeups } from './wakeups.ts'
+import { RaftGroupScheduler } from './wakeups.ts'
 
 class Group {
   deadlineMs: number
@@ -33,7 +33,7 @@ class Group {
 
 test('overdue groups are woken in deadline order, a limited number per tick', async () => {
   const time = new FakeClock()
-  const wakeups = new Wakeups({ clock: time, timers: time })
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
   const trace: string[] = []
   const now = time.monotonicMs()
   for (let i = 0; i < 100; i++) {
@@ -53,7 +53,7 @@ test('overdue groups are woken in deadline order, a limited number per tick', as
 
 test('no group is woken before its deadline', async () => {
   const time = new FakeClock()
-  const wakeups = new Wakeups({ clock: time, timers: time })
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
   const trace: string[] = []
   for (const ms of [15, 25, 45]) {
     wakeups.deadlineMoved(new Group(`${ms}`, time.monotonicMs() + ms, trace))
@@ -68,7 +68,7 @@ test('no group is woken before its deadline', async () => {
 
 test('a dirty group is pumped once per turn, unless it was shut', async () => {
   const time = new FakeClock()
-  const wakeups = new Wakeups({ clock: time, timers: time })
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
   const trace: string[] = []
   const [a, b] = ['a', 'b'].map((name) => new Group(name, Infinity, trace)) as [Group, Group]
   for (const group of [a, b, a]) wakeups.markDirty(group)
@@ -87,7 +87,7 @@ test('a dirty group is pumped once per turn, unless it was shut', async () => {
 test('the frames of a turn are flushed once, after all groups were pumped', async () => {
   const time = new FakeClock()
   const trace: string[] = []
-  const wakeups = new Wakeups({ clock: time, timers: time }, () => trace.push('flush'))
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time }, () => trace.push('flush'))
   for (const name of ['a', 'b']) wakeups.markDirty(new Group(name, Infinity, trace))
   await time.advance(0)
   assert.deepEqual(trace, ['pump a', 'pump b', 'flush'])
@@ -95,7 +95,7 @@ test('the frames of a turn are flushed once, after all groups were pumped', asyn
 
 test('thousands of waiting groups are woken in deadline order', async () => {
   const time = new FakeClock()
-  const wakeups = new Wakeups({ clock: time, timers: time })
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
   const trace: string[] = []
   const now = time.monotonicMs()
   // 7 and 2,000 are coprime, so every deadline occurs once, in scrambled order.
@@ -107,7 +107,7 @@ test('thousands of waiting groups are woken in deadline order', async () => {
 
 test('delayed commits are sent together within 100 ms, except for a group that was shut', async () => {
   const time = new FakeClock()
-  const wakeups = new Wakeups({ clock: time, timers: time })
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
   const trace: string[] = []
   const [first, second, shut] = ['first', 'second', 'shut'].map((name) => new Group(name, Infinity, trace))
   wakeups.commitWaits(first!)
@@ -134,7 +134,7 @@ for (const [count, withinMs] of [
 ] as const) {
   test(`${count} busy groups send no commit alone, and send it within ${withinMs} ms of their last append`, async () => {
     const time = new FakeClock()
-    const wakeups = new Wakeups({ clock: time, timers: time })
+    const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
     const trace: string[] = []
     const groups = Array.from({ length: count }, () => new Group('busy', Infinity, trace))
     for (let round = 0; round < 5; round++) {
@@ -152,7 +152,7 @@ for (const [count, withinMs] of [
 
 test('a late acknowledgement does not postpone the commit of a quiet group', async () => {
   const time = new FakeClock()
-  const wakeups = new Wakeups({ clock: time, timers: time })
+  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
   const trace: string[] = []
   const group = new Group('quiet', Infinity, trace)
   wakeups.commitWaits(group)

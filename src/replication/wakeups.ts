@@ -26,14 +26,14 @@ interface Due {
   readonly deadlineMs: number
 }
 
-export class Wakeups {
+export class RaftGroupScheduler {
   readonly #env: { readonly clock: Clock; readonly timers: Timers }
   readonly #onPumped: (() => void) | undefined
   #dirty = new Set<Group>()
-  readonly #restless = new Set<Group>()
+  readonly #withDeadline = new Set<Group>()
   /** The groups with a delayed commit, with their log end offset at the last sweep. */
-  readonly #untold = new Map<Group, number | undefined>()
-  #telling: Timer | undefined
+  readonly #delayedCommits = new Map<Group, number | undefined>()
+  #sweepTimer: Timer | undefined
   #pumping: Timer | undefined
   #ticking: Timer | undefined
 
@@ -58,46 +58,46 @@ export class Wakeups {
 
   /** Schedules the group's `tellCommit` for when it has stopped appending. */
   commitWaits(group: Group): void {
-    if (this.#untold.has(group)) return
-    this.#untold.set(group, undefined)
+    if (this.#delayedCommits.has(group)) return
+    this.#delayedCommits.set(group, undefined)
     this.#sweepLater()
   }
 
   #sweepLater(): void {
-    const delayMs = Math.max(SWEEP_MS_MIN, SWEEP_MS_PER_GROUP * this.#untold.size)
-    this.#telling ??= this.#env.timers.after(Math.min(delayMs, SWEEP_MS_MAX), () => this.#sweep())
+    const delayMs = Math.max(SWEEP_MS_MIN, SWEEP_MS_PER_GROUP * this.#delayedCommits.size)
+    this.#sweepTimer ??= this.#env.timers.after(Math.min(delayMs, SWEEP_MS_MAX), () => this.#sweep())
   }
 
   #sweep(): void {
-    this.#telling = undefined
-    for (const [group, lastEnd] of this.#untold) {
+    this.#sweepTimer = undefined
+    for (const [group, lastEnd] of this.#delayedCommits) {
       const end = group.raft.end.offset
       if (end === lastEnd) {
-        this.#untold.delete(group)
+        this.#delayedCommits.delete(group)
         group.tellCommit()
       } else {
-        this.#untold.set(group, end)
+        this.#delayedCommits.set(group, end)
       }
     }
-    if (this.#untold.size > 0) this.#sweepLater()
+    if (this.#delayedCommits.size > 0) this.#sweepLater()
   }
 
   /** Schedules the group's `tick` for its new deadline. */
   deadlineMoved(group: Group): void {
-    this.#restless.add(group)
+    this.#withDeadline.add(group)
     this.#tickSoon()
   }
 
   shut(group: Group): void {
     this.#dirty.delete(group)
-    this.#restless.delete(group)
-    this.#untold.delete(group)
+    this.#withDeadline.delete(group)
+    this.#delayedCommits.delete(group)
   }
 
   close(): void {
     this.#pumping?.cancel()
     this.#ticking?.cancel()
-    this.#telling?.cancel()
+    this.#sweepTimer?.cancel()
   }
 
   #tickSoon(): void {
@@ -109,18 +109,18 @@ export class Wakeups {
     const now = this.#env.clock.monotonicMs()
     // Take the earliest deadlines first, so that under load each voter starts with the groups that it is meant to lead.
     const first: Due[] = []
-    for (const group of this.#restless) {
+    for (const group of this.#withDeadline) {
       const { deadlineMs } = group
-      if (deadlineMs === Infinity) this.#restless.delete(group)
-      else if (deadlineMs <= now) takeIn(first, { group, deadlineMs })
+      if (deadlineMs === Infinity) this.#withDeadline.delete(group)
+      else if (deadlineMs <= now) insertByDeadline(first, { group, deadlineMs })
     }
     for (const { group } of first) group.tick()
-    if (this.#restless.size > 0) this.#tickSoon()
+    if (this.#withDeadline.size > 0) this.#tickSoon()
   }
 }
 
 /** Inserts into a bounded, sorted list of the earliest deadlines. Sorting thousands of groups would take longer than a tick. */
-function takeIn(first: Due[], due: Due): void {
+function insertByDeadline(first: Due[], due: Due): void {
   let at = first.length
   while (at > 0 && first[at - 1]!.deadlineMs > due.deadlineMs) at--
   first.splice(at, 0, due)

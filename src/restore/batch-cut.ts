@@ -7,7 +7,7 @@ import { FILLER_OFFSETS_MAX, fillerBatch, isFillerAt } from '../records/filler.t
 /** The most filler batches created at once, which matters for a log that starts far above offset 0. */
 const FILLERS_MAX = 4096
 
-export interface ReadPiece {
+export interface BufferedPiece {
   /** `to` is exclusive, and `object` names the origin in errors. */
   readonly piece: { readonly to: number; readonly object: string }
   readonly bytes: Uint8Array
@@ -16,7 +16,7 @@ export interface ReadPiece {
 }
 
 /** Consecutive batches that form one write. */
-export interface CutBatches {
+export interface BatchesToWrite {
   /** The first offset of the write. */
   readonly from: number
   /** Exclusive. */
@@ -29,22 +29,22 @@ export class DamagedPiece extends Error {
   override readonly name = 'DamagedPiece'
 }
 
-export class BatchCut implements CutBatches {
+export class BatchWriteBuilder implements BatchesToWrite {
   readonly from: number
   readonly parts: Uint8Array[] = []
   to: number
-  #room: number
+  #bytesLeft: number
   readonly #rewrite: (batch: Uint8Array) => Uint8Array
 
   constructor(from: number, room: number, rewrite = (batch: Uint8Array) => batch) {
     this.#rewrite = rewrite
     this.from = from
     this.to = from
-    this.#room = room
+    this.#bytesLeft = room
   }
 
   /** Appends the piece's batches. Returns false if they do not all fit. */
-  add(read: ReadPiece): boolean {
+  add(read: BufferedPiece): boolean {
     const { bytes, piece } = read
     for (let at = read.at; at < bytes.length;) {
       const length = wholeBatchBytesAt(bytes, at)
@@ -59,7 +59,7 @@ export class BatchCut implements CutBatches {
         // Compaction may have merged fillers, so a filler can start before the current end.
         else if (isFillerAt(bytes, at)) this.fillTo(next)
         else throw new DamagedPiece(`${piece.object}: offset ${this.to} lies inside a batch`)
-        if (this.#room <= 0) return false
+        if (this.#bytesLeft <= 0) return false
       }
       at += length
     }
@@ -69,7 +69,7 @@ export class BatchCut implements CutBatches {
   /** Appends filler batches up to `offset`, exclusive. Returns false if they do not all fit. */
   fillTo(offset: number): boolean {
     for (let i = 0; this.to < offset; i++) {
-      if (i === FILLERS_MAX || this.#room <= 0) return false
+      if (i === FILLERS_MAX || this.#bytesLeft <= 0) return false
       const next = Math.min(offset, this.to + FILLER_OFFSETS_MAX)
       this.#push(fillerBatch(asOffset(this.to), asOffset(next - 1), asLeaderEpoch(0)), next)
     }
@@ -78,7 +78,7 @@ export class BatchCut implements CutBatches {
 
   #push(batch: Uint8Array, next: number): void {
     this.parts.push(batch)
-    this.#room -= batch.length
+    this.#bytesLeft -= batch.length
     this.to = next
   }
 }

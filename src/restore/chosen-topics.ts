@@ -10,7 +10,7 @@ export const RESTORED_FROM: TopicConfigName = 'chronik.restored.from'
 /** The replication factor for a topic that had a replica on every node of a smaller cluster. */
 const REPLICAS_WANTED = 3
 
-export interface ChosenTopic {
+export interface TopicToRestore {
   readonly name: string
   /** The `former` fields hold the topic's name, id and replication factor in the backup. */
   readonly formerName: string
@@ -22,7 +22,7 @@ export interface ChosenTopic {
 }
 
 /** What the operator asked for. */
-export interface TopicChoice {
+export interface RestoreTopicSelection {
   /** The topics to restore, by their names in the backup. Undefined restores all, plus users, ACLs, quotas and configs. */
   readonly topics: readonly string[] | undefined
   /** New names, by name in the backup. */
@@ -35,9 +35,9 @@ export interface TopicChoice {
 /** `nodes` is the target's node count. `problems` lists why the choice cannot be carried out. */
 export function chooseTopics(
   { topics, brokers }: Pick<MetadataState, 'topics' | 'brokers'>,
-  choice: TopicChoice,
+  choice: RestoreTopicSelection,
   nodes: number,
-): { readonly chosen: readonly ChosenTopic[]; readonly problems: readonly string[] } {
+): { readonly chosen: readonly TopicToRestore[]; readonly problems: readonly string[] } {
   const { renames = new Map<string, string>(), topicConfigs } = choice
   const wanted = choice.topics === undefined ? undefined : new Set(choice.topics)
   const chosen = [...topics.values()]
@@ -74,13 +74,13 @@ export function chooseTopics(
   return { chosen, problems }
 }
 
-export const withConfigs = (topic: ChosenTopic, configs: Readonly<Record<string, string>>): ChosenTopic => ({
+export const withConfigs = (topic: TopicToRestore, configs: Readonly<Record<string, string>>): TopicToRestore => ({
   ...topic,
   configs: { ...topic.configs, ...configs },
 })
 
 /** Returns the topic without its tiered storage configs, or undefined if it has none. */
-export function withoutTiering(topic: ChosenTopic): ChosenTopic | undefined {
+export function withoutTiering(topic: TopicToRestore): TopicToRestore | undefined {
   const entries = Object.entries(topic.configs)
   const kept = entries.filter(([name]) => !name.startsWith('remote.'))
   return kept.length === entries.length ? undefined : { ...topic, configs: Object.fromEntries(kept) }

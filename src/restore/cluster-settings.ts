@@ -4,7 +4,7 @@ import { topicConfigs } from '../base/config/topic-configs.ts'
 import { addAcls } from '../client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { alterQuotas, listQuotas } from '../client/admin/quotas.ts'
-import { atController } from '../client/admin/topics.ts'
+import { callController } from '../client/admin/topics.ts'
 import { listUsers } from '../client/admin/users.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -15,7 +15,7 @@ import { initProducerId } from '../protocol/messages/init-producer-id.ts'
 import { quotaEntityKey } from '../security/client-quota.ts'
 import { SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
 import type { RestoreFailure } from './restore-failures.ts'
-import { sideBySide } from './side-by-side.ts'
+import { forEachPipelined } from './side-by-side.ts'
 
 export interface RestoredSettings {
   readonly users: number
@@ -61,7 +61,7 @@ export async function restoreAccess(
 ): Promise<RestoredSettings> {
   const leftOut = [...before.leftOut]
   const quotas = await restoreQuotas(cluster, settings, { leftOut, failures })
-  const accessRules = await restoreRules(cluster, settings, leftOut).catch((error: unknown) => {
+  const accessRules = await restoreAcls(cluster, settings, leftOut).catch((error: unknown) => {
     failures.push(failureOf('ACLs, and therefore users', error))
     return undefined
   })
@@ -72,13 +72,13 @@ export async function restoreAccess(
 }
 
 /** Producers of the old cluster may still be running: the target must not assign their ids to others. */
-export async function keepProducerIds(
+export async function reserveOldProducerIds(
   cluster: Cluster,
   { nextProducerId }: Pick<MetadataState, 'nextProducerId'>,
 ): Promise<void> {
   // The old cluster may have assigned more ids while the backup ran, so the target skips a wide margin.
   const usedBelow = Math.max(1, nextProducerId)
-  await atController(cluster, true, async (connection) => {
+  await callController(cluster, true, async (connection) => {
     const answer = await connection.request(initProducerId, () => ({
       transactionalId: null,
       transactionTimeoutMs: 0,
@@ -107,7 +107,7 @@ async function restoreUsers(
   if (users.size === 0) return 0
   const there = new Set((await listUsers(cluster)).map(({ name }) => name))
   let count = 0
-  await sideBySide(users, async ([name, credentials]) => {
+  await forEachPipelined(users, async ([name, credentials]) => {
     if (there.has(name)) {
       leftOut.push(`user ${name}, who already exists`)
       return
@@ -120,7 +120,7 @@ async function restoreUsers(
       keys,
       saltedPassword: new Uint8Array(0),
     }))
-    await atController(cluster, true, async (connection) => {
+    await callController(cluster, true, async (connection) => {
       const changes = { deletions: [], upsertions }
       const { results } = await connection.request(alterUserScramCredentials, () => changes)
       for (const { errorCode, errorMessage } of results) {
@@ -134,7 +134,7 @@ async function restoreUsers(
   return count
 }
 
-async function restoreRules(cluster: Cluster, { accessRules }: Settings, leftOut: string[]): Promise<number> {
+async function restoreAcls(cluster: Cluster, { accessRules }: Settings, leftOut: string[]): Promise<number> {
   const rules = [...accessRules]
   if (rules.length === 0) return 0
   try {
@@ -155,7 +155,7 @@ async function restoreQuotas(
   if (clientQuotas.size === 0) return 0
   const there = new Map((await listQuotas(cluster)).map(({ entity, values }) => [quotaEntityKey(entity), values]))
   let count = 0
-  await sideBySide(clientQuotas, async ([key, { entity, values }]) => {
+  await forEachPipelined(clientQuotas, async ([key, { entity, values }]) => {
     const own = there.get(key)
     const who = Object.entries(entity).map(([type, name]) => `${type} ${name ?? '(default)'}`)
     const what = `quotas of ${who.join(' and ')}`

@@ -2,17 +2,17 @@
 // sets the old value on the topic.
 
 import {
-  defaultsFrom,
-  KEPT_CONFIGS,
-  type KeptConfig,
-  policiesOf,
+  topicDefaultsFromBroker,
+  BACKED_UP_DEFAULTS,
+  type BackedUpDefaultName,
+  parseCleanupPolicies,
   readTopicDefaults,
   type TopicDefaults,
 } from '../backup/topic-defaults.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { retrying } from '../client/retrying.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 
 /** The defaults assumed for a backup that did not record them. They delete nothing, since nothing proves that deletion is safe. */
 const DELETING_NOTHING: ReadonlyMap<string, string> = new Map([
@@ -34,7 +34,7 @@ export class EffectiveConfigs {
     { brokerConfigs }: Pick<MetadataImage, 'brokerConfigs'>,
     targets: readonly TopicDefaults[],
   ) {
-    const clusterWide = defaultsFrom(brokerConfigs.get('') ?? new Map(), false)
+    const clusterWide = topicDefaultsFromBroker(brokerConfigs.get('') ?? new Map(), false)
     const known = recorded ?? clusterWide
     this.#source = new Map([...DELETING_NOTHING, ...known])
     this.#assumed = new Set([...DELETING_NOTHING.keys()].filter((name) => !known.has(name)))
@@ -56,9 +56,9 @@ export class EffectiveConfigs {
   }
 
   /** The configs to set on the topic in addition to its own. */
-  pinned({ configs }: Pick<ChosenTopic, 'configs'>): Readonly<Record<string, string>> {
+  pinned({ configs }: Pick<TopicToRestore, 'configs'>): Readonly<Record<string, string>> {
     const isTiered = configs['remote.storage.enable'] === 'true'
-    const pinned = KEPT_CONFIGS.flatMap((name) => {
+    const pinned = BACKED_UP_DEFAULTS.flatMap((name) => {
       const value = this.#source.get(name)
       if (value === undefined || name in configs) return []
       if (name.startsWith('local.') && !isTiered) return []
@@ -70,21 +70,21 @@ export class EffectiveConfigs {
 
   /** Returns the value that the restored topic will have for this config. */
   valueOf(
-    { configs }: Pick<ChosenTopic, 'configs'>,
+    { configs }: Pick<TopicToRestore, 'configs'>,
     name: 'cleanup.policy' | 'retention.ms' | 'retention.bytes',
   ): string {
     return configs[name] ?? this.#source.get(name)!
   }
 
   /** Whether the topic gets a value only because its real one is unknown. */
-  isAssumed(topic: Pick<ChosenTopic, 'configs'>): boolean {
+  isAssumed(topic: Pick<TopicToRestore, 'configs'>): boolean {
     return Object.keys(this.pinned(topic)).some((name) => this.#assumed.has(name))
   }
 }
 
-function isChange(name: KeptConfig, source: string, target: string): boolean {
+function isChange(name: BackedUpDefaultName, source: string, target: string): boolean {
   // A target with a higher min.insync.replicas is safer, so that needs no override.
   if (name === 'min.insync.replicas') return Number(source) > Number(target)
   if (name !== 'cleanup.policy') return source !== target
-  return policiesOf(source).toSorted().join() !== policiesOf(target).toSorted().join()
+  return parseCleanupPolicies(source).toSorted().join() !== parseCleanupPolicies(target).toSorted().join()
 }

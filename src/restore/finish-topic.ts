@@ -7,8 +7,8 @@ import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
 import { findProducers } from '../client/transactions/admin-transactions.ts'
 import type { PartitionRestore } from './partition-restore.ts'
-import type { GroupPositions } from './group-positions.ts'
-import { findMade, markRestored } from './made-topics.ts'
+import type { GroupOffsetsRestorer } from './group-positions.ts'
+import { describeRestoreStates, markRestored } from './made-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 
 /** Thrown when a restored topic does not match the backup. */
@@ -16,7 +16,7 @@ class DifferentTopic extends TopicNotRestored {
   override readonly name = 'DifferentTopic'
 }
 
-export interface FilledTopic {
+export interface TopicRestore {
   readonly name: string
   readonly formerId: string
   readonly partitions: readonly PartitionRestore[]
@@ -32,13 +32,13 @@ export interface AbortedAtRestore {
 }
 
 /** Idempotent. Returns the transactions that the release aborts. Throws TopicNotRestored, KafkaError, RequestError. */
-export async function finishTopic(
+export async function finishTopicRestore(
   cluster: Cluster,
-  { name, formerId, partitions }: FilledTopic,
-  positions: GroupPositions,
+  { name, formerId, partitions }: TopicRestore,
+  positions: GroupOffsetsRestorer,
 ): Promise<readonly AbortedAtRestore[]> {
   // What follows deletes records and overwrites offsets by topic name, so the name must still belong to this restore.
-  const made = (await findMade(cluster, [name])).get(name)
+  const made = (await describeRestoreStates(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {
     throw new DifferentTopic(`topic ${name} was re-created or lost its chronik.restoring config during the restore`)
   }

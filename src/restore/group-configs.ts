@@ -4,7 +4,7 @@ import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
-import { sideBySide } from './side-by-side.ts'
+import { forEachPipelined } from './side-by-side.ts'
 
 /** Idempotent. Returns the number of configs that it set, and adds the others to `leftOut`. Throws KafkaError, RequestError. */
 export async function restoreGroupConfigs(
@@ -13,7 +13,7 @@ export async function restoreGroupConfigs(
   leftOut: string[],
 ): Promise<number> {
   let count = 0
-  await sideBySide(groupConfigs, async ([group, configs]) => {
+  await forEachPipelined(groupConfigs, async ([group, configs]) => {
     const resource = { type: 'group', name: group } as const
     const set = (await describeConfig(cluster, resource)).filter(({ isDefault }) => !isDefault)
     const there = new Map(set.map(({ name, value }) => [name, value]))

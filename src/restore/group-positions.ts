@@ -10,9 +10,9 @@ import { commitOffsets, NO_MEMBER } from '../client/consumer/group-offsets.ts'
 import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
-import { sideBySide } from './side-by-side.ts'
+import { forEachPipelined } from './side-by-side.ts'
 
 /** One group's offsets in one topic. */
 interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
@@ -21,7 +21,7 @@ interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
   readonly partitions: OffsetsOfGroup['topics'][number]['partitions']
 }
 
-type RestoredTopic = Pick<ChosenTopic, 'name' | 'formerName' | 'formerId'>
+type RestoredTopic = Pick<TopicToRestore, 'name' | 'formerName' | 'formerId'>
 
 /** Errors that skip one group without failing the restore, each with text that completes "the group …". */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
@@ -49,7 +49,7 @@ export async function* offsetsOfTopics(
   }
 }
 
-export class GroupPositions {
+export class GroupOffsetsRestorer {
   readonly #cluster: Cluster
   readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
   readonly #coordinators = new Map<string, Coordinator>()
@@ -66,10 +66,10 @@ export class GroupPositions {
     backup: Pick<OpenBackup, 'committedOffsets'>,
     cluster: Cluster,
     topics: readonly RestoredTopic[],
-  ): Promise<GroupPositions> {
+  ): Promise<GroupOffsetsRestorer> {
     const offsets: TopicOffsets[] = []
     for await (const one of offsetsOfTopics(backup, topics)) offsets.push(one)
-    return new GroupPositions(cluster, offsets)
+    return new GroupOffsetsRestorer(cluster, offsets)
   }
 
   /** The number of groups whose offsets were restored. */
@@ -83,7 +83,7 @@ export class GroupPositions {
    */
   async restore(topic: string, ends: readonly number[]): Promise<void> {
     const errors: string[] = []
-    await sideBySide(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
+    await forEachPipelined(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
       // The leader epochs are another cluster's, so none is sent. Clamp to the log end, because a higher offset, which backups of
       // version 0.2.0 can have, would reset the group.
       const offsets = partitions.map(({ partition, offset, metadata }) => ({

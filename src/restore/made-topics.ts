@@ -1,14 +1,14 @@
 // Manages topics in a restore's target cluster: looks them up, creates them, and releases them to clients.
 
 import { alterConfig } from '../client/admin/configs.ts'
-import { atController } from '../client/admin/topics.ts'
+import { callController } from '../client/admin/topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
-import { type ChosenTopic, RESTORED_FROM, RESTORING } from './chosen-topics.ts'
+import { type TopicToRestore, RESTORED_FROM, RESTORING } from './chosen-topics.ts'
 
 const AT_ONCE = 100
 /** Bounds one CreateTopics request, because the controller applies a single timeout to all of it. */
@@ -17,17 +17,20 @@ const TOPIC = 2
 const DELETE = 1
 
 /** A topic's restore state, as recorded in its configs. */
-export interface MadeTopic {
+export interface TopicRestoreState {
   /** The topic's id in the backup, or '' if the topic was not created by a restore. */
   readonly formerId: string
   readonly isRestoring: boolean
 }
 
 /** Returns the restore state of the topics that exist, by name. Throws KafkaError or RequestError, like every function in this file. */
-export async function findMade(cluster: Cluster, names: readonly string[]): Promise<ReadonlyMap<string, MadeTopic>> {
-  const made = new Map<string, MadeTopic>()
-  for (const some of pieces(names)) {
-    const results = await atController(cluster, true, async (connection) => {
+export async function describeRestoreStates(
+  cluster: Cluster,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, TopicRestoreState>> {
+  const made = new Map<string, TopicRestoreState>()
+  for (const some of requestBatches(names)) {
+    const results = await callController(cluster, true, async (connection) => {
       const response = await connection.request(describeConfigs, () => ({
         resources: some.map((resourceName) => ({
           resourceType: TOPIC,
@@ -50,34 +53,34 @@ export async function findMade(cluster: Cluster, names: readonly string[]): Prom
   return made
 }
 
-export interface RefusedCreation {
-  readonly topic: ChosenTopic
+export interface RejectedTopicCreation {
+  readonly topic: TopicToRestore
   readonly error: KafkaError
 }
 
 /** Creates the topics, or only validates them if `validateOnly` is set. Returns the rejected ones. */
-export async function makeTopics(
+export async function createRestoreTopics(
   cluster: Cluster,
-  topics: readonly ChosenTopic[],
+  topics: readonly TopicToRestore[],
   validateOnly = false,
-): Promise<readonly RefusedCreation[]> {
-  const refusals: RefusedCreation[] = []
-  for (const some of pieces(topics, ({ partitions }) => partitions)) {
-    refusals.push(...(await makeSome(cluster, some, validateOnly)))
+): Promise<readonly RejectedTopicCreation[]> {
+  const refusals: RejectedTopicCreation[] = []
+  for (const some of requestBatches(topics, ({ partitions }) => partitions)) {
+    refusals.push(...(await createTopicBatch(cluster, some, validateOnly)))
   }
   return refusals
 }
 
 /** On a retry, TOPIC_ALREADY_EXISTS counts as success, because the lost first attempt may have created the topic. */
-async function makeSome(
+async function createTopicBatch(
   cluster: Cluster,
-  topics: readonly ChosenTopic[],
+  topics: readonly TopicToRestore[],
   validateOnly: boolean,
-): Promise<RefusedCreation[]> {
+): Promise<RejectedTopicCreation[]> {
   let left = topics
   let hasTried = false
-  const refusals: RefusedCreation[] = []
-  return atController(cluster, true, async (connection) => {
+  const refusals: RejectedTopicCreation[] = []
+  return callController(cluster, true, async (connection) => {
     const again = hasTried
     hasTried = true
     const answer = await connection.request(createTopics, () => ({
@@ -112,9 +115,9 @@ export async function markRestored(cluster: Cluster, name: string): Promise<void
 }
 
 /** Removes `chronik.restored.from`, which is no longer needed once everything is restored. */
-export async function forgetOrigins(cluster: Cluster, names: readonly string[]): Promise<void> {
-  for (const some of pieces(names)) {
-    await atController(cluster, true, async (connection) => {
+export async function clearRestoredFrom(cluster: Cluster, names: readonly string[]): Promise<void> {
+  for (const some of requestBatches(names)) {
+    await callController(cluster, true, async (connection) => {
       const { responses } = await connection.request(incrementalAlterConfigs, () => ({
         resources: some.map((resourceName) => ({
           resourceType: TOPIC,
@@ -131,7 +134,7 @@ export async function forgetOrigins(cluster: Cluster, names: readonly string[]):
   }
 }
 
-function* pieces<T>(all: readonly T[], partitionsOf: (one: T) => number = () => 0): Generator<readonly T[]> {
+function* requestBatches<T>(all: readonly T[], partitionsOf: (one: T) => number = () => 0): Generator<readonly T[]> {
   let some: T[] = []
   let partitions = 0
   for (const one of all) {

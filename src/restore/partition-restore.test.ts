@@ -8,7 +8,7 @@ import { Level } from '../base/format-level.ts'
 import { pieceOf } from '../backup/testing/written-backup.ts'
 import {
   baseOffsetAt,
-  batchesIn,
+  batchPositionsIn,
   int64At,
   MAX_TIMESTAMP_AT,
   nextOffsetAt,
@@ -55,7 +55,7 @@ function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[
     const cut = partition.cut(bytesMax)
     assert.equal(cut.from, next)
     for (const part of cut.parts) {
-      for (const at of batchesIn(part)) {
+      for (const at of batchPositionsIn(part)) {
         batches += 1
         assert.equal(baseOffsetAt(part, at), next)
         next = nextOffsetAt(part, at)

@@ -1,12 +1,12 @@
 // The restore of one partition: buffers the pieces read from the backup, and cuts them into writes that follow the log end.
 
 import { assert } from '../base/assert.ts'
-import type { PartitionPieces, PlacedPiece } from '../backup/open-backup.ts'
+import type { PartitionPieces, StoredPiece } from '../backup/open-backup.ts'
 import { Level } from '../base/format-level.ts'
 import { hasWideTimestamps, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { hasLiveProducerIdAt, retireProducerIds } from '../records/retired-producer-ids.ts'
-import { BatchCut, type CutBatches, type ReadPiece } from './batch-cut.ts'
+import { BatchWriteBuilder, type BatchesToWrite, type BufferedPiece } from './batch-cut.ts'
 
 type Contents = Omit<PartitionPieces, 'beforeLosses'>
 
@@ -15,7 +15,7 @@ export class PartitionRestore {
   readonly partition: number
   /** Undefined if the partition never had a record. */
   readonly #pieces: Contents | undefined
-  readonly #read: ReadPiece[] = []
+  readonly #read: BufferedPiece[] = []
   #next = 0
   #isRead = false
   #isAbandoned = false
@@ -60,12 +60,12 @@ export class PartitionRestore {
   }
 
   /** The pieces that are not in the log yet, in offset order. */
-  get missing(): readonly PlacedPiece[] {
+  get missing(): readonly StoredPiece[] {
     return (this.#pieces?.pieces ?? []).filter(({ to }) => to > this.#next)
   }
 
   /** Buffers a piece that was read. Pieces must arrive in offset order. */
-  take(piece: PlacedPiece, bytes: Uint8Array): void {
+  take(piece: StoredPiece, bytes: Uint8Array): void {
     this.#isTransactional ||= hasTransactionalBatch(bytes)
     this.#needsWideTimestamps ||= this.#level < Level.WIDE_TIMESTAMPS && hasWideTimestamps(bytes)
     this.#read.push({ piece, bytes, at: 0 })
@@ -103,8 +103,8 @@ export class PartitionRestore {
   }
 
   /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */
-  cut(bytesMax: number): CutBatches {
-    const cut = new BatchCut(this.#next, bytesMax, (batch) =>
+  cut(bytesMax: number): BatchesToWrite {
+    const cut = new BatchWriteBuilder(this.#next, bytesMax, (batch) =>
       // Nodes of earlier versions crash on a maximum timestamp that is no safe integer.
       retired(this.#level < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch),
     )

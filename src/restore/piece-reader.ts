@@ -1,9 +1,9 @@
 // Reads the pieces of many partitions from a backup, object by object. Nearby pieces share one request, and memory use is bounded.
 
 import { crc32c } from '../base/crc32c.ts'
-import type { PlacedPiece } from '../backup/open-backup.ts'
+import type { StoredPiece } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
-import { damaged, isBackupDamage } from '../backup/object-end.ts'
+import { corruptBackupError, isBackupDamage } from '../backup/object-end.ts'
 import { Condition } from '../env/condition.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { PartitionRestore } from './partition-restore.ts'
@@ -22,7 +22,7 @@ export interface PieceReaderOptions {
 }
 
 interface WantedPiece {
-  readonly piece: PlacedPiece
+  readonly piece: StoredPiece
   readonly partition: PartitionRestore
 }
 
@@ -111,9 +111,9 @@ export class PieceReader {
 }
 
 /** Extracts a piece and checks its CRC. `content` starts at byte `start` of the piece's object. */
-function checked(content: Uint8Array, piece: PlacedPiece, start: number): Uint8Array | Error {
+function checked(content: Uint8Array, piece: StoredPiece, start: number): Uint8Array | Error {
   const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
-  return crc32c(own) === piece.crc ? own : damaged(piece.object)
+  return crc32c(own) === piece.crc ? own : corruptBackupError(piece.object)
 }
 
 /** Groups the missing pieces into ranges to read, in the backup's write order, which is also each partition's offset order. */

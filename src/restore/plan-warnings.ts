@@ -1,8 +1,8 @@
 // Warnings for the operator before a restore creates topics: records that will be missing or expire at once, and missing redundancy.
 
 import type { OpenBackup, PartitionPieces } from '../backup/open-backup.ts'
-import { policiesOf } from '../backup/topic-defaults.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 
 export type PlanWarning = { readonly topic: string } & (
@@ -14,9 +14,9 @@ export type PlanWarning = { readonly topic: string } & (
   | { readonly kind: 'lost-records'; readonly atMs: number }
 )
 
-export async function warningsOf(facts: {
+export async function restorePlanWarnings(facts: {
   readonly backup: Pick<OpenBackup, 'pieces'>
-  readonly missing: readonly ChosenTopic[]
+  readonly missing: readonly TopicToRestore[]
   readonly effective: EffectiveConfigs
   readonly nodes: number
   readonly nowMs: number
@@ -30,7 +30,7 @@ export async function warningsOf(facts: {
     const partitions = byTopic.get(chosen.formerId) ?? []
     if (effective.isAssumed(chosen)) warnings.push({ topic, kind: 'unknown-retention' })
     const retentionMs = Number(effective.valueOf(chosen, 'retention.ms'))
-    const deletes = policiesOf(effective.valueOf(chosen, 'cleanup.policy')).includes('delete')
+    const deletes = parseCleanupPolicies(effective.valueOf(chosen, 'cleanup.policy')).includes('delete')
     const bytes = deletes && retentionMs >= 0 ? bytesBefore(partitions, nowMs - retentionMs) : 0
     if (bytes > 0) warnings.push({ topic, kind: 'expired', bytes })
     if (chosen.replicationFactor === 1 && nodes > 1) warnings.push({ topic, kind: 'one-replica' })

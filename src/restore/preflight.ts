@@ -1,21 +1,21 @@
 // Checks, before anything is changed, for problems that would stop a restore halfway even though each topic validates.
 
-import { listAll } from '../backup/lists.ts'
+import { listAllObjects } from '../backup/lists.ts'
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { describeConfig } from '../client/admin/configs.ts'
-import { atController } from '../client/admin/topics.ts'
+import { callController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
 import type { Cluster, ClusterInfo } from '../client/cluster.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { describeCluster } from '../protocol/messages/describe-cluster.ts'
 import { AclOperation } from '../security/rights.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 
 /** Throws KafkaError, RequestError. */
 export function authorizationProblems(cluster: Cluster): Promise<readonly string[]> {
-  return atController(cluster, true, async (connection) => {
+  return callController(cluster, true, async (connection) => {
     const response = await connection.request(describeCluster, () => ({ includeClusterAuthorizedOperations: true }))
     throwIfError(response.errorCode, 'describing the cluster', response.errorMessage)
     if ((response.clusterAuthorizedOperations & (1 << AclOperation.alter)) !== 0) return []
@@ -30,7 +30,7 @@ export function authorizationProblems(cluster: Cluster): Promise<readonly string
 export async function limitProblems(
   cluster: Cluster,
   there: ClusterInfo,
-  wanted: readonly ChosenTopic[],
+  wanted: readonly TopicToRestore[],
   restoredConfigs: ReadonlyMap<string, string> | undefined,
 ): Promise<readonly string[]> {
   const node = there.nodes.find(({ id }) => id === there.controllerId) ?? there.nodes[0]
@@ -56,10 +56,10 @@ export async function limitProblems(
 export async function missingRecords(
   store: Pick<ObjectStore, 'list'>,
   backup: Pick<OpenBackup, 'pieces' | 'chunkFolder'>,
-  topics: readonly ChosenTopic[],
+  topics: readonly TopicToRestore[],
 ): Promise<readonly RestoreFailure[]> {
   const sizes = new Map<string, number>()
-  for await (const { name, bytes } of listAll(store, backup.chunkFolder)) sizes.set(name, bytes)
+  for await (const { name, bytes } of listAllObjects(store, backup.chunkFolder)) sizes.set(name, bytes)
   const partitions = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
   const byTopic = Map.groupBy(partitions.values(), ({ topicId }) => topicId)
   return topics.flatMap(({ name, formerId }) => {

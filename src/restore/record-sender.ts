@@ -9,7 +9,7 @@ import { watchLeaders } from '../client/leader-watch.ts'
 import type { TopicPartition } from '../client/partition-offsets.ts'
 import { sleepFor } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CutBatches } from './batch-cut.ts'
+import type { BatchesToWrite } from './batch-cut.ts'
 
 const REQUESTS_AT_ONCE = 3
 const REQUEST_BYTES = 8 * 1024 * 1024
@@ -17,23 +17,23 @@ const RETRY_MS = 200
 /** After this long without a response, the sender checks whether the leaders have moved. */
 const RESPONSE_MS = 1_000
 
-export interface Sendable extends TopicPartition {
+export interface SendablePartition extends TopicPartition {
   /** True if the partition has something to send. */
   readonly isReady: boolean
   /** The batches that follow the log's end. Throws DamagedPiece. */
-  cut(bytesMax: number): CutBatches
+  cut(bytesMax: number): BatchesToWrite
 }
 
-export type CutWrites<P> = readonly (readonly [P, CutBatches])[]
+export type PartitionWrites<P> = readonly (readonly [P, BatchesToWrite])[]
 
-export interface SenderHost<P, Result> {
+export interface RecordSenderHost<P, Result> {
   readonly cluster: Cluster
   /** The approximate size of one write. */
   readonly partitionBytes: number
   /** Sends one request. Returns the results in the order of `sent`. */
-  request(connection: BrokerConnection, sent: CutWrites<P>): Promise<readonly (Result | undefined)[]>
+  request(connection: BrokerConnection, sent: PartitionWrites<P>): Promise<readonly (Result | undefined)[]>
   /** Handles a write's result, which is undefined if the request failed. Return false to retry after a pause and a metadata refresh. */
-  settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
+  settle(partition: P, cut: BatchesToWrite, result: Result | undefined): boolean
   /** Called when a node does not know the partition's topic, perhaps only temporarily. */
   missing?(partition: P): void
   /** Called when the metadata shows no leader for the partition. */
@@ -42,9 +42,9 @@ export interface SenderHost<P, Result> {
   failed(error: unknown, partition?: P): void
 }
 
-class NextRequest<P extends Sendable> {
+class NextRequest<P extends SendablePartition> {
   readonly node: NodeInfo
-  readonly sent: (readonly [P, CutBatches])[] = []
+  readonly sent: (readonly [P, BatchesToWrite])[] = []
   #bytes = 0
   #isFull = false
 
@@ -69,23 +69,23 @@ interface NodeLanes {
   readonly free: RequestLane[]
 }
 
-export class RecordSender<P extends Sendable, Result> {
-  readonly #host: SenderHost<P, Result>
+export class RecordSender<P extends SendablePartition, Result> {
+  readonly #host: RecordSenderHost<P, Result>
   /** Partitions that have something to send and no write in flight. */
   readonly #ready = new Set<P>()
-  readonly #underWay = new Set<P>()
+  readonly #inFlight = new Set<P>()
   readonly #lanes = new Map<number, NodeLanes>()
-  #isLooking = false
+  #isRefreshing = false
   #isPumping = false
   #isClosed = false
 
-  constructor(host: SenderHost<P, Result>) {
+  constructor(host: RecordSenderHost<P, Result>) {
     this.#host = host
   }
 
   /** Schedules the partition if it has something to send. */
   wake(partition: P): void {
-    if (partition.isReady && !this.#underWay.has(partition)) {
+    if (partition.isReady && !this.#inFlight.has(partition)) {
       this.#ready.add(partition)
       this.#pumpSoon()
     }
@@ -135,16 +135,16 @@ export class RecordSender<P extends Sendable, Result> {
       }
     }
     for (const { node, sent } of requests.values()) if (sent.length > 0) void this.#send(node, sent)
-    if (leaderless.size > 0) this.#look([...leaderless])
+    if (leaderless.size > 0) this.#refreshLeaders([...leaderless])
   }
 
-  async #send(node: NodeInfo, sent: CutWrites<P>): Promise<void> {
+  async #send(node: NodeInfo, sent: PartitionWrites<P>): Promise<void> {
     const { cluster } = this.#host
     const lanes = this.#lanesOf(node)
     const lane = lanes.free.pop()!
     for (const [partition] of sent) {
       this.#ready.delete(partition)
-      this.#underWay.add(partition)
+      this.#inFlight.add(partition)
     }
     // Other partitions may be waiting for the same node.
     if (this.#ready.size > 0) this.#pumpSoon()
@@ -159,7 +159,7 @@ export class RecordSender<P extends Sendable, Result> {
     lanes.free.push(lane)
     const failed = sent.filter(([partition, cut], i) => {
       const isSettled = this.#host.settle(partition, cut, results[i])
-      if (isSettled) this.#goOn(partition)
+      if (isSettled) this.#endWrite(partition)
       return !isSettled
     })
     this.#pumpSoon()
@@ -167,11 +167,15 @@ export class RecordSender<P extends Sendable, Result> {
       await sleepFor(cluster.env.timers, RETRY_MS)
       await this.#refresh([...new Set(failed.map(([{ topic }]) => topic))])
     }
-    for (const [partition] of failed) this.#goOn(partition)
+    for (const [partition] of failed) this.#endWrite(partition)
   }
 
   /** Fails as soon as leadership has moved, so that a frozen leader does not cost the whole request timeout. */
-  async #request(node: NodeInfo, lane: RequestLane, sent: CutWrites<P>): Promise<readonly (Result | undefined)[]> {
+  async #request(
+    node: NodeInfo,
+    lane: RequestLane,
+    sent: PartitionWrites<P>,
+  ): Promise<readonly (Result | undefined)[]> {
     const { cluster } = this.#host
     const { promise: moved, reject } = Promise.withResolvers<never>()
     const unwatch = watchLeaders(cluster, node, {
@@ -183,18 +187,18 @@ export class RecordSender<P extends Sendable, Result> {
     return Promise.race([response, moved]).finally(unwatch)
   }
 
-  #goOn(partition: P): void {
-    this.#underWay.delete(partition)
+  #endWrite(partition: P): void {
+    this.#inFlight.delete(partition)
     if (!this.#isClosed) this.wake(partition)
   }
 
-  #look(topics: readonly string[]): void {
-    if (this.#isLooking) return
-    this.#isLooking = true
+  #refreshLeaders(topics: readonly string[]): void {
+    if (this.#isRefreshing) return
+    this.#isRefreshing = true
     void this.#refresh(topics)
       .then(() => sleepFor(this.#host.cluster.env.timers, RETRY_MS))
       .then(() => {
-        this.#isLooking = false
+        this.#isRefreshing = false
         this.#pumpSoon()
       })
   }
@@ -218,7 +222,7 @@ export class RecordSender<P extends Sendable, Result> {
   }
 
   #missing(topic: string): void {
-    for (const partition of [...this.#ready, ...this.#underWay]) {
+    for (const partition of [...this.#ready, ...this.#inFlight]) {
       if (partition.topic === topic) this.#host.missing?.(partition)
     }
   }

@@ -3,14 +3,14 @@
 
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import { atController } from '../client/admin/topics.ts'
+import { callController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 import { offsetsOfTopics } from './group-positions.ts'
 
-export interface Requirement {
+export interface FeatureLevelRequirement {
   readonly level: number
   /** What needs the level, as a plural noun phrase for error messages. */
   readonly what: string
@@ -18,7 +18,7 @@ export interface Requirement {
 
 /** Throws KafkaError, RequestError. */
 export function levelOfCluster(cluster: Cluster): Promise<number> {
-  return atController(cluster, true, async (connection) => {
+  return callController(cluster, true, async (connection) => {
     const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
       clientSoftwareName: 'chronik',
       clientSoftwareVersion: 'restore',
@@ -29,22 +29,22 @@ export function levelOfCluster(cluster: Cluster): Promise<number> {
   })
 }
 
-export const transactionsIn = (topic: string): Requirement => ({
+export const transactionsRequirement = (topic: string): FeatureLevelRequirement => ({
   level: Level.TRANSACTIONS,
   what: `the transactional records of topic ${topic}`,
 })
 
-export const wideTimestampsIn = (topic: string): Requirement => ({
+export const wideTimestampsRequirement = (topic: string): FeatureLevelRequirement => ({
   level: Level.WIDE_TIMESTAMPS,
   what: `the timestamps beyond ±2^53 of topic ${topic}`,
 })
 
 /** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
-export async function requirementsOf(
+export async function restoreLevelRequirements(
   backup: Pick<OpenBackup, 'pieces' | 'committedOffsets'>,
-  topics: readonly ChosenTopic[],
+  topics: readonly TopicToRestore[],
   groupConfigs: number,
-): Promise<readonly Requirement[]> {
+): Promise<readonly FeatureLevelRequirement[]> {
   const partitions = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
   const transactional = new Set<string>()
   for (const { topicId, pieces } of partitions.values()) {
@@ -55,14 +55,16 @@ export async function requirementsOf(
     if (isShareGroup) shareGroups.add(group)
   }
   return [
-    ...topics.filter(({ formerId }) => transactional.has(formerId)).map(({ formerName }) => transactionsIn(formerName)),
+    ...topics
+      .filter(({ formerId }) => transactional.has(formerId))
+      .map(({ formerName }) => transactionsRequirement(formerName)),
     ...(groupConfigs === 0 ? [] : [{ level: Level.GROUP_CONFIGS, what: 'group configs' }]),
     ...Array.from(shareGroups, (group) => ({ level: Level.SHARE_GROUPS, what: `the offsets of share group ${group}` })),
   ]
 }
 
 /** Returns one line for each requirement that a cluster at `level` does not meet, followed by advice. Empty if all are met. */
-export function levelProblems(requirements: readonly Requirement[], level: number): string[] {
+export function levelProblems(requirements: readonly FeatureLevelRequirement[], level: number): string[] {
   const unmet = requirements.filter((one) => one.level > level)
   if (unmet.length === 0) return []
   return [

@@ -1,26 +1,26 @@
 // Restores a set of topics concurrently: reads their records and sends them to the leaders, then verifies and releases each topic.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
-import { placeKey } from '../client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
 import { retrying } from '../client/retrying.ts'
 import { Limiter } from '../env/limiter.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 import { PartitionRestore } from './partition-restore.ts'
-import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-topic.ts'
-import type { GroupPositions } from './group-positions.ts'
+import { type AbortedAtRestore, type TopicRestore, finishTopicRestore } from './finish-topic.ts'
+import type { GroupOffsetsRestorer } from './group-positions.ts'
 import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
-import { isOfOneItem, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
-import { sideBySide } from './side-by-side.ts'
+import { isSingleItemFailure, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import { forEachPipelined } from './side-by-side.ts'
 import { RestoreSender } from './restore-sender.ts'
-import { levelProblems, transactionsIn, wideTimestampsIn } from './required-level.ts'
+import { levelProblems, transactionsRequirement, wideTimestampsRequirement } from './required-level.ts'
 
 const FINISHED_AT_ONCE = 32
 
-export interface RoundOptions extends PieceReaderOptions {
+export interface RestoreBatchOptions extends PieceReaderOptions {
   readonly cluster: Cluster
-  readonly positions: GroupPositions
+  readonly positions: GroupOffsetsRestorer
   /** The cluster's feature level. */
   readonly level: number
   /** Called when another `bytes` of the backup have been written to the cluster. */
@@ -31,13 +31,13 @@ export interface RoundOptions extends PieceReaderOptions {
   onDelay(reason: string): void
 }
 
-interface TopicOfRound extends FilledTopic {
+interface TopicOfRound extends TopicRestore {
   /** The number of partitions that are not complete yet. */
   left: number
 }
 
 export class RestoreBatch {
-  readonly #options: RoundOptions
+  readonly #options: RestoreBatchOptions
   readonly #topics = new Map<string, TopicOfRound>()
   readonly #full = new Set<PartitionRestore>()
   readonly #reader: PieceReader
@@ -47,7 +47,7 @@ export class RestoreBatch {
   /** The topics that are neither complete nor failed. */
   readonly #unfinished = new Set<string>()
 
-  constructor(options: RoundOptions) {
+  constructor(options: RestoreBatchOptions) {
     this.#options = options
     this.#reader = new PieceReader(options)
     this.#sender = new RestoreSender({
@@ -56,7 +56,7 @@ export class RestoreBatch {
         options.onBytes(bytes)
         this.#reader.release(bytes)
       },
-      full: (partition) => this.#isFull(partition),
+      full: (partition) => this.#onPartitionComplete(partition),
       delayed: ({ message }) => options.onDelay(message),
       failed: (error, partition) => this.#fail(partition?.topic, error),
     })
@@ -69,14 +69,14 @@ export class RestoreBatch {
    * passed to `end`.
    */
   async run(
-    topics: readonly ChosenTopic[],
-    begun: ReadonlySet<ChosenTopic>,
+    topics: readonly TopicToRestore[],
+    begun: ReadonlySet<TopicToRestore>,
     backup: Pick<OpenBackup, 'pieces'>,
   ): Promise<void> {
     const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
-        const place = placeKey({ topicId: formerId, partition })
+        const place = fetchPositionKey({ topicId: formerId, partition })
         return new PartitionRestore({ topic: name, partition }, pieces.get(place), this.#options.level)
       })
       this.#topics.set(name, { name, formerId, partitions, left: count })
@@ -89,9 +89,9 @@ export class RestoreBatch {
         cluster.refresh(topics.map(({ name }) => name)),
       )
       const resumed = topics.filter((topic) => begun.has(topic))
-      await sideBySide(resumed, ({ name }) =>
+      await forEachPipelined(resumed, ({ name }) =>
         this.#findEnds(this.#topics.get(name)!.partitions).catch((error: unknown) => {
-          if (!isOfOneItem(error)) throw error
+          if (!isSingleItemFailure(error)) throw error
           this.#fail(name, error)
         }),
       )
@@ -120,8 +120,8 @@ export class RestoreBatch {
   #send(partition: PartitionRestore): void {
     const { topic, isTransactional, needsWideTimestamps } = partition
     const requirements = [
-      ...(isTransactional ? [transactionsIn(topic)] : []),
-      ...(needsWideTimestamps ? [wideTimestampsIn(topic)] : []),
+      ...(isTransactional ? [transactionsRequirement(topic)] : []),
+      ...(needsWideTimestamps ? [wideTimestampsRequirement(topic)] : []),
     ]
     const problems = levelProblems(requirements, this.#options.level)
     if (problems.length > 0) return this.#fail(topic, new TopicNotRestored(problems.join('; ')))
@@ -134,7 +134,7 @@ export class RestoreBatch {
     for (const [i, partition] of partitions.entries()) partition.reached(ends[i]!.offset)
   }
 
-  #isFull(partition: PartitionRestore): void {
+  #onPartitionComplete(partition: PartitionRestore): void {
     const topic = this.#topics.get(partition.topic)
     if (topic === undefined || partition.isAbandoned || this.#full.has(partition)) return
     this.#full.add(partition)
@@ -145,7 +145,7 @@ export class RestoreBatch {
   async #finish(topic: TopicOfRound): Promise<void> {
     const { cluster, positions, onTopic } = this.#options
     try {
-      onTopic(await finishTopic(cluster, topic, positions))
+      onTopic(await finishTopicRestore(cluster, topic, positions))
       this.#settle(topic.name)
     } catch (error) {
       this.#fail(topic.name, error)
@@ -156,7 +156,7 @@ export class RestoreBatch {
 
   /** Fails the topic, or the whole round if the error is not specific to it. */
   #fail(name: string | undefined, error: unknown): void {
-    if (name === undefined || !isOfOneItem(error)) return this.end(error)
+    if (name === undefined || !isSingleItemFailure(error)) return this.end(error)
     if (!this.#unfinished.has(name)) return
     for (const one of this.#topics.get(name)!.partitions) this.#reader.release(one.abandon())
     this.#options.onFailure({ what: `topic ${name}`, error })

@@ -18,5 +18,5 @@ export class TopicNotRestored extends Error {
 export const isDamagedCopy = (error: unknown): error is Error => error instanceof DamagedPiece || isBackupDamage(error)
 
 /** Whether the error affects only one item, unlike an unreachable cluster or store. */
-export const isOfOneItem = (error: unknown): error is Error =>
+export const isSingleItemFailure = (error: unknown): error is Error =>
   error instanceof KafkaError || error instanceof TopicNotRestored || isDamagedCopy(error)

@@ -8,14 +8,20 @@ import { retrying } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Sealer } from '../security/sealed.ts'
-import { type ChosenTopic, chooseTopics, type TopicChoice, withConfigs, withoutTiering } from './chosen-topics.ts'
+import type { SecretSealer } from '../security/sealed.ts'
+import {
+  type TopicToRestore,
+  chooseTopics,
+  type RestoreTopicSelection,
+  withConfigs,
+  withoutTiering,
+} from './chosen-topics.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
-import { findMade, makeTopics } from './made-topics.ts'
-import { type PlanWarning, warningsOf } from './plan-warnings.ts'
+import { describeRestoreStates, createRestoreTopics } from './made-topics.ts'
+import { type PlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, limitProblems } from './preflight.ts'
-import { levelOfCluster, levelProblems, requirementsOf } from './required-level.ts'
-import { type RecordBytes, recordBytes } from './topic-rounds.ts'
+import { levelOfCluster, levelProblems, restoreLevelRequirements } from './required-level.ts'
+import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
 
 /** Thrown when a restore cannot start. Nothing was changed. */
 export class RestoreRefused extends Error {
@@ -30,13 +36,13 @@ export class RestoreRefused extends Error {
 export interface RestorePlan {
   readonly metadata: MetadataState
   /** Topics to create, with the configs that `effective` adds. */
-  readonly missing: readonly ChosenTopic[]
+  readonly missing: readonly TopicToRestore[]
   /** Topics that an earlier run started to restore. */
-  readonly begun: readonly ChosenTopic[]
+  readonly begun: readonly TopicToRestore[]
   /** Topics that an earlier run completed, or that an operator released. */
-  readonly complete: readonly ChosenTopic[]
+  readonly complete: readonly TopicToRestore[]
   /** Topics that are not restored because the cluster has other topics with their names. */
-  readonly skipped: readonly ChosenTopic[]
+  readonly skipped: readonly TopicToRestore[]
   /** True if the cluster has topics that this restore did not create. */
   readonly isInUse: boolean
   /** The cluster's feature level. */
@@ -44,16 +50,16 @@ export interface RestorePlan {
   /** True if any topic to be restored has transactional records. */
   readonly hasTransactions: boolean
   readonly effective: EffectiveConfigs
-  readonly bytes: RecordBytes
+  readonly bytes: BackupRecordSizes
   readonly warnings: readonly PlanWarning[]
   /** Human-readable descriptions of what will not be restored. */
   readonly leftOut: readonly string[]
 }
 
-export interface PlanOptions extends TopicChoice {
+export interface PlanOptions extends RestoreTopicSelection {
   readonly cluster: Cluster
   readonly backup: OpenBackup
-  readonly sealer: Sealer | undefined
+  readonly sealer: SecretSealer | undefined
 }
 
 /** Changes nothing. Throws RestoreRefused, WrongKey, ObjectStoreError, KafkaError, RequestError. */
@@ -85,12 +91,12 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const maySkip = options.topics === undefined ? hasWork : isTidying
   const level = await levelOfCluster(cluster)
   const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
-  const requirements = await requirementsOf(backup, [...begun, ...wanted], groupConfigs)
+  const requirements = await restoreLevelRequirements(backup, [...begun, ...wanted], groupConfigs)
   const clusterWide = options.topics === undefined ? metadata.brokerConfigs.get('') : undefined
   const reasons = [
     ...levelProblems(requirements, level),
     ...conflicts,
-    ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${remedyFor(topic)}`)),
+    ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)),
     ...refusals,
     ...(await limitProblems(cluster, there, wanted, clusterWide)),
   ]
@@ -98,15 +104,15 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const own = new Set([...begun, ...complete].map(({ name }) => name))
   const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
   const nowMs = cluster.env.clock.nowMs()
-  const warnings = await warningsOf({ backup, missing, effective, nodes, nowMs })
-  const bytes = await recordBytes(backup)
+  const warnings = await restorePlanWarnings({ backup, missing, effective, nodes, nowMs })
+  const bytes = await backupRecordSizes(backup)
   const topics = { missing, begun, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === Level.TRANSACTIONS)
   return { metadata, ...topics, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
 }
 
 /** What an operator can do about a topic whose name is taken. */
-export function remedyFor({ name, formerName }: ChosenTopic): string {
+export function nameConflictAdvice({ name, formerName }: TopicToRestore): string {
   if (name === SCHEMAS_TOPIC) {
     return "this cluster's schema registry has been written to, so its ids may conflict with the backup's: restore into a new cluster"
   }
@@ -115,12 +121,12 @@ export function remedyFor({ name, formerName }: ChosenTopic): string {
 }
 
 /** Sorts topics whose names already exist by whether they came from this backup, and how far their restore got. */
-async function classify(cluster: Cluster, topics: readonly ChosenTopic[]) {
-  const made = await findMade(
+async function classify(cluster: Cluster, topics: readonly TopicToRestore[]) {
+  const made = await describeRestoreStates(
     cluster,
     topics.map(({ name }) => name),
   )
-  const [begun, complete, skipped]: [ChosenTopic[], ChosenTopic[], ChosenTopic[]] = [[], [], []]
+  const [begun, complete, skipped]: [TopicToRestore[], TopicToRestore[], TopicToRestore[]] = [[], [], []]
   const conflicts: string[] = []
   for (const topic of topics) {
     const { formerId = '', isRestoring = false } = made.get(topic.name) ?? {}
@@ -135,15 +141,15 @@ async function classify(cluster: Cluster, topics: readonly ChosenTopic[]) {
 }
 
 /** Asks the cluster whether it would create the topics, and retries rejected ones without tiered storage. */
-async function validate(cluster: Cluster, topics: readonly ChosenTopic[], effective: EffectiveConfigs) {
-  const tryOut = (some: readonly ChosenTopic[]) =>
-    makeTopics(
+async function validate(cluster: Cluster, topics: readonly TopicToRestore[], effective: EffectiveConfigs) {
+  const tryOut = (some: readonly TopicToRestore[]) =>
+    createRestoreTopics(
       cluster,
       some.map((topic) => withConfigs(topic, effective.pinned(topic))),
       true,
     )
   const errors = new Map((await tryOut(topics)).map(({ topic, error }) => [topic.name, error]))
-  const missing: ChosenTopic[] = []
+  const missing: TopicToRestore[] = []
   const refusals: string[] = []
   const leftOut: string[] = []
   for (const topic of topics) {
@@ -159,10 +165,10 @@ async function validate(cluster: Cluster, topics: readonly ChosenTopic[], effect
 }
 
 /** Metadata does not say which brokers share a machine, so this finds the limit by having the controller validate a topic. */
-async function replicationFactorMax(cluster: Cluster, sample: ChosenTopic, brokers: number): Promise<number> {
+async function replicationFactorMax(cluster: Cluster, sample: TopicToRestore, brokers: number): Promise<number> {
   for (let replicationFactor = brokers; replicationFactor > 1; replicationFactor--) {
     const probe = { ...sample, partitions: 1, configs: {}, replicationFactor }
-    const [refusal] = await makeTopics(cluster, [probe], true)
+    const [refusal] = await createRestoreTopics(cluster, [probe], true)
     if (refusal?.error.code !== ErrorCode.INVALID_REPLICATION_FACTOR) return replicationFactor
   }
   return 1

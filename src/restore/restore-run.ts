@@ -5,26 +5,26 @@ import { StoreRetrier } from '../backup/store-retrier.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { Env } from '../env/env.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import type { Sealer } from '../security/sealed.ts'
-import { type ChosenTopic, type TopicChoice, withConfigs } from './chosen-topics.ts'
-import { keepProducerIds, type RestoredSettings, restoreAccess, restoreConfigs } from './cluster-settings.ts'
+import type { SecretSealer } from '../security/sealed.ts'
+import { type TopicToRestore, type RestoreTopicSelection, withConfigs } from './chosen-topics.ts'
+import { reserveOldProducerIds, type RestoredSettings, restoreAccess, restoreConfigs } from './cluster-settings.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { RestoreBatch } from './restore-batch.ts'
 import type { AbortedAtRestore } from './finish-topic.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
-import { GroupPositions } from './group-positions.ts'
-import { forgetOrigins, makeTopics } from './made-topics.ts'
+import { GroupOffsetsRestorer } from './group-positions.ts'
+import { clearRestoredFrom, createRestoreTopics } from './made-topics.ts'
 import { missingRecords } from './preflight.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
-import { roundsOf } from './topic-rounds.ts'
+import { splitIntoRestoreRounds } from './topic-rounds.ts'
 
-export interface RestoreOptions extends TopicChoice {
+export interface RestoreOptions extends RestoreTopicSelection {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
   readonly cluster: Cluster
   readonly store: ObjectStore
   readonly backup: OpenBackup
-  readonly sealer: Sealer | undefined
+  readonly sealer: SecretSealer | undefined
   readonly memoryBytes?: number
 }
 
@@ -57,7 +57,7 @@ export interface RestoredCluster {
   /** Undefined if only some topics were requested. */
   readonly settings: RestoredSettings | undefined
   /** Topics that were not restored because the cluster has other topics with their names. */
-  readonly skipped: readonly ChosenTopic[]
+  readonly skipped: readonly TopicToRestore[]
   readonly leftOut: readonly string[]
 }
 
@@ -114,13 +114,13 @@ export class RestoreRun {
     const { metadata, missing, begun, complete } = plan
     this.#topics = begun.length + missing.length
     const configs = names === undefined ? await restoreConfigs(cluster, metadata, plan) : undefined
-    if (this.#topics > 0) await keepProducerIds(cluster, metadata)
+    if (this.#topics > 0) await reserveOldProducerIds(cluster, metadata)
     // The cluster-wide configs that were just restored may have changed the defaults.
     const effective =
       (configs?.configs ?? 0) === 0
         ? plan.effective
         : await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
-    const refusals = await makeTopics(
+    const refusals = await createRestoreTopics(
       cluster,
       missing.map((topic) => withConfigs(topic, effective.pinned(topic))),
     )
@@ -137,8 +137,8 @@ export class RestoreRun {
     const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
     const topics = [...begun, ...missing.filter(({ name }) => !refusedNames.has(name))]
     this.#topics = topics.length
-    const positions = await GroupPositions.of(backup, cluster, topics)
-    for (const round of roundsOf(topics, plan.bytes)) await this.#fill(round, plan, positions)
+    const positions = await GroupOffsetsRestorer.of(backup, cluster, topics)
+    for (const round of splitIntoRestoreRounds(topics, plan.bytes)) await this.#fill(round, plan, positions)
     const failed = new Set(this.#failures.map(({ what }) => what))
     const done = topics.filter(({ name }) => !failed.has(`topic ${name}`))
     const { refused } = positions
@@ -161,7 +161,7 @@ export class RestoreRun {
     }
     // On failure, keep `chronik.restored.from`, by which the next run recognizes the complete topics.
     if (this.#failures.length > 0) throw new RestoreIncomplete(restored, this.#failures)
-    await forgetOrigins(
+    await clearRestoredFrom(
       cluster,
       [...topics, ...complete].map(({ name }) => name),
     )
@@ -171,11 +171,15 @@ export class RestoreRun {
   /** Interrupts the restore: `run` fails with RestoreEnded, and can be started again. */
   end(): void {
     this.#reason = new RestoreEnded('the restore was interrupted')
-    this.#retrier.hurry(0)
+    this.#retrier.setDeadline(0)
     this.#round?.end(this.#reason)
   }
 
-  async #fill(topics: readonly ChosenTopic[], { begun, level }: RestorePlan, positions: GroupPositions): Promise<void> {
+  async #fill(
+    topics: readonly TopicToRestore[],
+    { begun, level }: RestorePlan,
+    positions: GroupOffsetsRestorer,
+  ): Promise<void> {
     const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
     const round = new RestoreBatch({
       cluster,

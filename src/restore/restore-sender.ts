@@ -4,13 +4,13 @@ import { getOrInsert } from '../base/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'
-import { byTopic, keyOf } from '../client/partition-offsets.ts'
+import { byTopic, clientPartitionKey } from '../client/partition-offsets.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ResponseOf } from '../protocol/message.ts'
 import { produce } from '../protocol/messages/produce.ts'
-import type { CutBatches } from './batch-cut.ts'
+import type { BatchesToWrite } from './batch-cut.ts'
 import type { PartitionRestore } from './partition-restore.ts'
-import { RecordSender, type CutWrites } from './record-sender.ts'
+import { RecordSender, type PartitionWrites } from './record-sender.ts'
 
 const PARTITION_BYTES = 1024 * 1024
 /** Later Produce versions name topics by id only. */
@@ -80,7 +80,10 @@ export class RestoreSender {
     this.#sender.close()
   }
 
-  async #request(connection: BrokerConnection, sent: CutWrites<PartitionRestore>): Promise<(Result | undefined)[]> {
+  async #request(
+    connection: BrokerConnection,
+    sent: PartitionWrites<PartitionRestore>,
+  ): Promise<(Result | undefined)[]> {
     const places = sent.map(([{ topic, partition }, cut]) => ({ topic, partition, cut }))
     const topicData = byTopic(places).map(([name, list]) => ({
       name,
@@ -90,13 +93,13 @@ export class RestoreSender {
     const { responses } = await connection.request(produce, () => request, { versionMax: VERSION_MAX })
     const results = new Map(
       responses.flatMap(({ name: topic, partitionResponses }) =>
-        partitionResponses.map((one) => [keyOf({ topic, partition: one.index }), one] as const),
+        partitionResponses.map((one) => [clientPartitionKey({ topic, partition: one.index }), one] as const),
       ),
     )
-    return places.map((place) => results.get(keyOf(place)))
+    return places.map((place) => results.get(clientPartitionKey(place)))
   }
 
-  #settle(partition: PartitionRestore, cut: CutBatches, result: Result | undefined): boolean {
+  #settle(partition: PartitionRestore, cut: BatchesToWrite, result: Result | undefined): boolean {
     const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
     const isAppended = code === ErrorCode.NONE
     if (result !== undefined) this.#leaderlessSinceMs.delete(partition)

@@ -3,7 +3,7 @@
 const AT_ONCE = 100
 
 /** Calls `act` for each item with bounded concurrency. After the first failure it starts no more calls and throws that error. */
-export async function sideBySide<T>(items: Iterable<T>, act: (item: T) => Promise<void>): Promise<void> {
+export async function forEachPipelined<T>(items: Iterable<T>, act: (item: T) => Promise<void>): Promise<void> {
   const left = [...items].toReversed()
   const work = async (): Promise<void> => {
     while (left.length > 0) {

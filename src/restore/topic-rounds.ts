@@ -2,19 +2,19 @@
 // topics, so every round reads from most objects, and rounds must be large enough to keep store requests few.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
-import type { ChosenTopic } from './chosen-topics.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
 
 const ROUND_BYTES_MIN = 64 * 1024 * 1024
 /** The minimum average size of a store request, which determines the size of a round. */
 const REQUEST_BYTES = 64 * 1024
 
-export interface RecordBytes {
+export interface BackupRecordSizes {
   /** The size of each topic's records, by its id in the backup. */
   readonly byTopic: ReadonlyMap<string, number>
   readonly objects: number
 }
 
-export async function recordBytes(backup: Pick<OpenBackup, 'chunks'>): Promise<RecordBytes> {
+export async function backupRecordSizes(backup: Pick<OpenBackup, 'chunks'>): Promise<BackupRecordSizes> {
   const byTopic = new Map<string, number>()
   let objects = 0
   for await (const { index } of backup.chunks()) {
@@ -27,13 +27,13 @@ export async function recordBytes(backup: Pick<OpenBackup, 'chunks'>): Promise<R
   return { byTopic, objects }
 }
 
-export function roundsOf(
-  topics: readonly ChosenTopic[],
-  { byTopic, objects }: RecordBytes,
-): readonly (readonly ChosenTopic[])[] {
-  const bytesOf = ({ formerId }: ChosenTopic): number => byTopic.get(formerId) ?? 0
+export function splitIntoRestoreRounds(
+  topics: readonly TopicToRestore[],
+  { byTopic, objects }: BackupRecordSizes,
+): readonly (readonly TopicToRestore[])[] {
+  const bytesOf = ({ formerId }: TopicToRestore): number => byTopic.get(formerId) ?? 0
   const roundBytes = Math.max(ROUND_BYTES_MIN, objects * REQUEST_BYTES)
-  const rounds: ChosenTopic[][] = []
+  const rounds: TopicToRestore[][] = []
   let bytes = Infinity
   for (const topic of topics.toSorted((a, b) => bytesOf(a) - bytesOf(b))) {
     if (bytes >= roundBytes) {

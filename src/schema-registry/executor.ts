@@ -20,7 +20,7 @@ import { NOT_REGISTRY_LEADER, type RegistryPartition } from './registry-partitio
 import { currentIdFloors } from './state/ids.ts'
 import type { IdFloors } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
-import { contextOfSubject, settlesContext } from './subjects.ts'
+import { contextOfSubject, isIdContextUnambiguous } from './subjects.ts'
 
 const RETRY: RegistryReply = { kind: 'retry' }
 
@@ -55,28 +55,28 @@ export class RegistryExecutor {
         ? table.withId(contextOfSubject(command.scope), command.id)
         : table.withHash(command.guid).filter(({ guid }) => guid === command.guid)
     // Another context may have the id under this subject.
-    if (command.kind === 'byId' && !settlesContext(versions, command.scope)) return undefined
+    if (command.kind === 'byId' && !isIdContextUnambiguous(versions, command.scope)) return undefined
     const context = this.#queryContext(table, call)
     // The leader may know a newer subject through which the caller may read the schema.
     if (!context.access.mayReadAny(versions)) return undefined
     return replyOf(undefined, () => runRegistryQuery(context, command))
   }
 
-  asLeader(shard: RegistryPartition, topic: RegistryTopic, call: RegistryCall): Promise<RegistryReply> {
+  asLeader(localPartition: RegistryPartition, topic: RegistryTopic, call: RegistryCall): Promise<RegistryReply> {
     const { command } = call
     const deadlineMs = this.#options.env.clock.monotonicMs() + call.timeoutMs
-    return replyOf(shard, async () => {
+    return replyOf(localPartition, async () => {
       if (topic.isRestoring) {
         throw new RegistryError('unavailable', 'The registry is being restored from a backup.')
       }
       if (!isRegistryChange(command) || command.kind === 'register') {
-        if (!(await shard.confirm())) return NOT_REGISTRY_LEADER
-        const context = this.#queryContext(shard.table, call)
+        if (!(await localPartition.confirm())) return NOT_REGISTRY_LEADER
+        const context = this.#queryContext(localPartition.table, call)
         if (!isRegistryChange(command)) return runRegistryQuery(context, command)
         const registered = await findRegistered(context, followAlias(context, command))
         if (registered !== undefined) return registered
       }
-      return shard.change({
+      return localPartition.change({
         topicId: topic.id,
         deadlineMs,
         decide: (table, floors) => decideRegistryChange(this.#changeContext(table, floors, call), command),
@@ -128,11 +128,14 @@ export class RegistryExecutor {
   }
 }
 
-async function replyOf(shard: RegistryPartition | undefined, run: () => Promise<unknown>): Promise<RegistryReply> {
+async function replyOf(
+  localPartition: RegistryPartition | undefined,
+  run: () => Promise<unknown>,
+): Promise<RegistryReply> {
   try {
     const result = await run()
     if (result === NOT_REGISTRY_LEADER) return RETRY
-    return { kind: 'result', result, appliedTo: shard?.appliedTo ?? 0 }
+    return { kind: 'result', result, appliedTo: localPartition?.appliedTo ?? 0 }
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error
     return { kind: 'error', code: error.code, message: error.message }

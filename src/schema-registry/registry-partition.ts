@@ -29,7 +29,7 @@ export interface RegistryWrite {
 export class RegistryPartition {
   readonly #env: RegistryOptions['env']
   readonly #log: ReplicatedLog
-  readonly #shard: CoordinatorPartition<RegistryRecord>
+  readonly #partition: CoordinatorPartition<RegistryRecord>
   readonly #queue = new Limiter(1)
   #queued = 0
   #table = new RegistryTable()
@@ -39,7 +39,7 @@ export class RegistryPartition {
   constructor(env: RegistryOptions['env'], log: ReplicatedLog) {
     this.#env = env
     this.#log = log
-    this.#shard = new CoordinatorPartition<RegistryRecord>({
+    this.#partition = new CoordinatorPartition<RegistryRecord>({
       env,
       log,
       commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
@@ -59,11 +59,11 @@ export class RegistryPartition {
         resign: () => undefined,
       },
     })
-    this.#shard.start()
+    this.#partition.start()
   }
 
   close(): void {
-    this.#shard.close()
+    this.#partition.close()
   }
 
   get table(): RegistryTable {
@@ -77,12 +77,12 @@ export class RegistryPartition {
 
   /** False during a replay, when the table may still hold what was deleted long ago. */
   get isLoaded(): boolean {
-    return this.#shard.serving !== undefined || this.#appliedTo >= this.#log.highWatermark
+    return this.#partition.serving !== undefined || this.#appliedTo >= this.#log.highWatermark
   }
 
   /** True if this node leads, and its table holds every change that was acknowledged before the call (law R9). */
   async confirm(): Promise<boolean> {
-    return (await this.#shard.confirm()) === ErrorCode.NONE
+    return (await this.#partition.confirm()) === ErrorCode.NONE
   }
 
   /** Resolves to the decision's result once it is committed, or to NOT_REGISTRY_LEADER. Throws RegistryError. */
@@ -102,7 +102,7 @@ export class RegistryPartition {
 
   async #change({ topicId, deadlineMs, decide }: RegistryWrite): Promise<unknown> {
     const { clock } = this.#env
-    const epoch = this.#shard.serving
+    const epoch = this.#partition.serving
     if (epoch === undefined || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER
     // An earlier change may have timed out without being committed yet.
     const end = this.#log.logEnd
@@ -111,7 +111,7 @@ export class RegistryPartition {
     const table = this.#table
     const floors = currentIdFloors(table, topicId, clock.nowMs() - this.#lastRecordMs)
     const [decided] = await Promise.allSettled([decide(table, floors)])
-    const hasMoved = this.#shard.serving !== epoch || this.#log.logEnd.offset !== end.offset
+    const hasMoved = this.#partition.serving !== epoch || this.#log.logEnd.offset !== end.offset
     if (hasMoved || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER
     if (decided.status === 'rejected') throw decided.reason
     const { records, result } = decided.value
@@ -119,7 +119,7 @@ export class RegistryPartition {
     const first: RegistryRecord[] = floors === table.floors ? [] : [{ keytype: 'ID_FLOORS', key: {}, value: floors }]
     const batch = [...first, ...records]
     assertRegistryBatch(table, batch)
-    const write = this.#shard.append(batch)
+    const write = this.#partition.append(batch)
     const error = await write.settled
     if (error === ErrorCode.NONE) return result
     if (write.accepted) {

@@ -35,7 +35,7 @@ export class SchemaRegistry {
   readonly #formats: SchemaFormats
   readonly #executor: RegistryExecutor
   readonly #forwarding = new Limiter(FORWARDED_MAX)
-  #shard: RegistryPartition | undefined
+  #partition: RegistryPartition | undefined
   /** The highest offset that any reply has reflected. The local replica answers only once it has reached it, so reads are monotonic. */
   #seenTo = 0
   #isClosed = false
@@ -48,13 +48,13 @@ export class SchemaRegistry {
 
   /** Pass undefined when this node no longer has a replica. */
   setReplica(log: ReplicatedLog | undefined): void {
-    this.#shard?.close()
-    this.#shard = log && new RegistryPartition(this.#options.env, log)
+    this.#partition?.close()
+    this.#partition = log && new RegistryPartition(this.#options.env, log)
   }
 
   /** The counts of this node's replica, or undefined if it has none. */
   get counts(): RegistryPartition['table']['counts'] | undefined {
-    return this.#shard?.table.counts
+    return this.#partition?.table.counts
   }
 
   async close(): Promise<void> {
@@ -77,7 +77,7 @@ export class SchemaRegistry {
     for (;;) {
       const timeoutMs = Math.ceil(deadline.leftMs)
       if (timeoutMs <= 0 || this.#isClosed) throw unknown ?? noLeader()
-      const reply = await this.#inTime(timeoutMs, this.#attempt({ command, asker: requester, timeoutMs }))
+      const reply = await this.#withTimeout(timeoutMs, this.#attempt({ command, asker: requester, timeoutMs }))
       if (reply.kind === 'result') {
         this.#seenTo = Math.max(this.#seenTo, reply.appliedTo)
         return reply.result as RegistryResult<Kind>
@@ -115,9 +115,9 @@ export class SchemaRegistry {
       if (cluster.topic() === undefined) return this.#executor.withoutTopic(call)
     }
     const { leader, isRestoring = false } = cluster.topic() ?? {}
-    const shard = this.#shard
-    if (shard?.isLoaded === true && shard.appliedTo >= this.#seenTo && !isRestoring) {
-      const reply = this.#executor.fromReplica(shard, call)
+    const localPartition = this.#partition
+    if (localPartition?.isLoaded === true && localPartition.appliedTo >= this.#seenTo && !isRestoring) {
+      const reply = this.#executor.fromReplica(localPartition, call)
       if (reply !== undefined) return reply
     }
     if (leader === undefined) return RETRY
@@ -126,8 +126,8 @@ export class SchemaRegistry {
 
   async #asLeader(call: RegistryCall): Promise<RegistryReply> {
     const topic = this.#options.cluster.topic()
-    if (topic === undefined || this.#shard === undefined) return RETRY
-    return this.#executor.asLeader(this.#shard, topic, call)
+    if (topic === undefined || this.#partition === undefined) return RETRY
+    return this.#executor.asLeader(this.#partition, topic, call)
   }
 
   async #forward(leader: NodeId, call: RegistryCall): Promise<RegistryReply> {
@@ -147,7 +147,7 @@ export class SchemaRegistry {
     }
   }
 
-  async #inTime(timeoutMs: number, reply: Promise<RegistryReply>): Promise<RegistryReply> {
+  async #withTimeout(timeoutMs: number, reply: Promise<RegistryReply>): Promise<RegistryReply> {
     const message = 'The request timed out, so a change may or may not have been made.'
     const inTime = await raceTimeout(this.#options.env.timers, reply, timeoutMs)
     return inTime ?? { kind: 'error', code: RegistryErrorCode.timeout, message }

@@ -17,10 +17,10 @@ export class InvalidSchemaError extends Error {
   }
 }
 
-export class TooComplexError extends Error {}
+export class SchemaTooComplexError extends Error {}
 
 /** Runs `parse` and attributes its errors to the named reference, because their line numbers do not refer to the user's text. */
-export function inReference<T>(name: string, parse: () => T): T {
+export function withReferenceContext<T>(name: string, parse: () => T): T {
   try {
     return parse()
   } catch (error) {
@@ -45,14 +45,14 @@ export class StepBudget {
   spend(steps = 1): void {
     this.#steps += steps
     if (this.#steps > SCHEMA_LIMITS.stepsMax) {
-      throw new TooComplexError(`it takes more than ${SCHEMA_LIMITS.stepsMax} steps`)
+      throw new SchemaTooComplexError(`it takes more than ${SCHEMA_LIMITS.stepsMax} steps`)
     }
   }
 
   descend<T>(walk: () => T): T {
     this.spend()
     if (this.#depth >= WALK_DEPTH_MAX) {
-      throw new TooComplexError(`its types are nested more than ${WALK_DEPTH_MAX} levels deep`)
+      throw new SchemaTooComplexError(`its types are nested more than ${WALK_DEPTH_MAX} levels deep`)
     }
     this.#depth += 1
     try {

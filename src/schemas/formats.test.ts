@@ -4,7 +4,7 @@ import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { schemaFormats } from './formats.ts'
 import type { CompatibilityLevel, ReferencedSchema, SchemaSource, SchemaType } from './schema.ts'
-import { inlineSchemaEnv, valueOf } from './testing/inline.ts'
+import { inlineSchemaEnv, unwrapSchemaResult } from './testing/inline.ts'
 import { SAMPLE_PROTOS } from './testing/sample-protos.ts'
 
 const formats = schemaFormats(inlineSchemaEnv())
@@ -31,7 +31,7 @@ async function broken(
   policy: 'STRICT' | 'LENIENT' = 'STRICT',
 ): Promise<string> {
   const earlier = [{ version: 1, schema: writer }]
-  const found = valueOf(await formats.check({ schema: reader, earlier, level: 'BACKWARD', policy }))
+  const found = unwrapSchemaResult(await formats.check({ schema: reader, earlier, level: 'BACKWARD', policy }))
   return found.map(({ rule, path }) => `${rule} ${path}`).join(', ')
 }
 
@@ -48,7 +48,7 @@ describe('all formats', () => {
       FULL_TRANSITIVE: 'FORWARD 2',
     }
     for (const [level, conflict] of Object.entries(expected) as [CompatibilityLevel, string][]) {
-      const found = valueOf(await formats.check({ schema: avro('"long"'), earlier: history, level }))
+      const found = unwrapSchemaResult(await formats.check({ schema: avro('"long"'), earlier: history, level }))
       assert.equal(found.map(({ direction, version }) => `${direction} ${version}`).join(), conflict, level)
     }
     assert.equal(await broken(avro('"int"'), json({})), 'SCHEMA_TYPE_CHANGED (schema)')
@@ -57,7 +57,9 @@ describe('all formats', () => {
   it('checks the oldest version of a history that spans several jobs', async () => {
     const padded = (type: string) => avro(`"${type}"${' '.repeat(600_000)}`)
     const earlier = ['string', 'int', 'int'].map((type, i) => ({ version: i + 1, schema: padded(type) }))
-    const found = valueOf(await formats.check({ schema: avro('"int"'), earlier, level: 'BACKWARD_TRANSITIVE' }))
+    const found = unwrapSchemaResult(
+      await formats.check({ schema: avro('"int"'), earlier, level: 'BACKWARD_TRANSITIVE' }),
+    )
     assert.deepEqual(
       found.map(({ version }) => version),
       [1],
@@ -103,7 +105,7 @@ describe('all formats', () => {
         `FIELD_SCALAR_KIND_CHANGED M.${name}`,
       )
       const property = json({ properties: { [name]: { enum: [{ [name]: 1 }, {}] } } })
-      assert.equal(valueOf(await formats.parse(property)).text, property.text)
+      assert.equal(unwrapSchemaResult(await formats.parse(property)).text, property.text)
       assert.equal(await broken(json({}), property), `PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL #/properties/${name}`)
     }
     assert.equal('polluted' in {}, false)
@@ -116,7 +118,7 @@ describe('Avro', () => {
       "type": {"logicalType": "timestamp-millis", "type": "long"}}], "doc": "D", "name": "a.R", "type": "record" }`
     const head = `{"type":"record","name":"R","namespace":"a","doc":"D","fields":[{"name":"n",`
     const type = `"type":{"type":"long","logicalType":"timestamp-millis"},"default":9223372036854775807`
-    assert.deepEqual(valueOf(await formats.parse(avro(text))), {
+    assert.deepEqual(unwrapSchemaResult(await formats.parse(avro(text))), {
       text: `${head}${type},"aliases":["y","x"],"z":1.5,"a":1}]}`,
       normalized: `${head}${type},"aliases":["x","y"],"a":1,"z":1.5}]}`,
     })
@@ -125,8 +127,8 @@ describe('Avro', () => {
   it('prints a referenced type by name unless asked to resolve it', async () => {
     const text = '{"type":"fixed","name":"F","namespace":"a","size":1}'
     const schema = avro('["null", "a.F"]', [{ name: 'a.F', text }])
-    assert.equal(valueOf(await formats.parse(schema)).text, '["null","a.F"]')
-    assert.equal(valueOf(await formats.render(schema, 'resolved')), `["null",${text}]`)
+    assert.equal(unwrapSchemaResult(await formats.parse(schema)).text, '["null","a.F"]')
+    assert.equal(unwrapSchemaResult(await formats.render(schema, 'resolved')), `["null",${text}]`)
   })
 
   it('names the field inside arrays and unions', async () => {
@@ -148,15 +150,16 @@ describe('Protobuf', () => {
       'syntax="proto3";package p;import "confluent/meta.proto";/*c*/' +
       'enum E{A=0;}message M{oneof o{E e=2;}int32 a=1[(confluent.field_meta).doc="d"];}'
     assert.equal(
-      valueOf(await formats.parse(protobuf(text))).text,
+      unwrapSchemaResult(await formats.parse(protobuf(text))).text,
       'syntax = "proto3";\npackage p;\n\nimport "confluent/meta.proto";\n\nmessage M {\n' +
         '  int32 a = 1 [(confluent.field_meta).doc = "d"];\n\n  oneof o {\n    E e = 2;\n  }\n}\nenum E {\n  A = 0;\n}\n',
     )
   })
 
   it('converts between text and descriptors without loss', async () => {
-    const parse = async (text: string) => valueOf(await formats.parse(protobuf(text, references)))
-    const serialize = async (text: string) => valueOf(await formats.render(protobuf(text, references), 'serialized'))
+    const parse = async (text: string) => unwrapSchemaResult(await formats.parse(protobuf(text, references)))
+    const serialize = async (text: string) =>
+      unwrapSchemaResult(await formats.render(protobuf(text, references), 'serialized'))
     for (const { text } of references) {
       const stored = await parse(text)
       assert.deepEqual(await parse(stored.text), stored)
@@ -166,7 +169,7 @@ describe('Protobuf', () => {
   })
 
   it('keeps the index of a message that is declared between maps', async () => {
-    const { text, normalized } = valueOf(
+    const { text, normalized } = unwrapSchemaResult(
       await formats.parse(proto3('message A {} map<bool, A> m = 2; message B {} map<bool, B> n = 1;')),
     )
     assert.match(text, /message A.*map<bool, A>.*message B.*map<bool, B>/s)
@@ -175,7 +178,10 @@ describe('Protobuf', () => {
 
   it('gives a message one index in the stored text and in the descriptor', async () => {
     const descriptorOf = async (schema: SchemaSource) =>
-      fromBinary(FileDescriptorProtoSchema, Buffer.from(valueOf(await formats.render(schema, 'serialized')), 'base64'))
+      fromBinary(
+        FileDescriptorProtoSchema,
+        Buffer.from(unwrapSchemaResult(await formats.render(schema, 'serialized')), 'base64'),
+      )
     const nestedIn = async (schema: SchemaSource) =>
       (await descriptorOf(schema)).messageType[0]!.nestedType.map(({ name }) => name)
     const writtenIn = (text: string) => text.match(/(?<= message )\w+/g)
@@ -184,18 +190,18 @@ describe('Protobuf', () => {
 
     const entry = 'message TagsEntry { option map_entry = true; bool key = 1; bool value = 2; }'
     const generated = proto3(`repeated TagsEntry tags = 1; message A {} ${entry} message B {}`)
-    const { text, normalized } = valueOf(await formats.parse(generated))
+    const { text, normalized } = unwrapSchemaResult(await formats.parse(generated))
     assert.deepEqual(writtenIn(text), ['A', 'TagsEntry_Placeholder', 'B'])
     assert.deepEqual(writtenIn(normalized), ['A', 'B'])
     assert.deepEqual(await nestedIn(protobuf(text)), ['A', 'TagsEntry', 'B'])
-    assert.equal(valueOf(await formats.parse(protobuf(text))).text, text)
+    assert.equal(unwrapSchemaResult(await formats.parse(protobuf(text))).text, text)
     assert.equal(await broken(protobuf(text), written), '')
     assert.deepEqual(await formats.render(protobuf(text), 'comparable'), await formats.render(written, 'comparable'))
 
     const grouped = await descriptorOf(protobuf('message M { optional group G = 1 {} message A {} }'))
     grouped.messageType[0]!.nestedType.reverse()
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, grouped)).toString('base64')
-    const stored = valueOf(await formats.parse(protobuf(base64)))
+    const stored = unwrapSchemaResult(await formats.parse(protobuf(base64)))
     assert.deepEqual(writtenIn(stored.text), ['G_Placeholder', 'A'])
     assert.deepEqual(writtenIn(stored.normalized), ['G_Placeholder', 'A'])
   })

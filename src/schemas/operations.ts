@@ -1,6 +1,6 @@
 // The operations that the worker thread runs for `formats.ts`. Each format and its libraries are loaded on first use.
 
-import { InvalidSchemaError, TooComplexError } from './errors.ts'
+import { InvalidSchemaError, SchemaTooComplexError } from './errors.ts'
 import type { SchemaFormat } from './format.ts'
 import { SCHEMA_LIMITS } from './limits.ts'
 import type {
@@ -51,7 +51,10 @@ export function renderSchema(
 }
 
 /** Compares the schema with every version in `earlier`, newest first, and stops at the first conflict. */
-export function incompatibilities(format: SchemaFormat<unknown>, check: CompatibilityCheck): Incompatibility[] {
+export function findSchemaIncompatibilities(
+  format: SchemaFormat<unknown>,
+  check: CompatibilityCheck,
+): Incompatibility[] {
   const { schema, level, policy } = check
   const proposed = format.parse(schema, { lenient: true })
   const directions = (['BACKWARD', 'FORWARD'] as const).filter(
@@ -109,7 +112,7 @@ export async function asSchemaResult<T>(work: () => Promise<T>): Promise<SchemaR
   try {
     return { ok: true, value: await work() }
   } catch (error) {
-    if (error instanceof TooComplexError) {
+    if (error instanceof SchemaTooComplexError) {
       const message = `the schema is too complex: ${error.message}`
       return { ok: false, problem: { kind: 'exhausted', message } }
     }

@@ -21,7 +21,7 @@ export const workerModuleUrl: string = import.meta.url
 
 export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, SchemaResult<unknown>>> {
   const operations = await import('./operations.ts')
-  const records = new (await import('./records/batches.ts')).RecordBatches()
+  const records = new (await import('./records/batches.ts')).RecordCodecRunner()
   const formats = new Map<SchemaType, SchemaFormat<unknown>>()
   const formatOf = async ({ type }: SchemaSource): Promise<SchemaFormat<unknown>> => {
     const format = formats.get(type) ?? (await operations.loadSchemaFormat(type))
@@ -33,7 +33,7 @@ export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, Sche
       case 'parse':
         return operations.canonicalSchema(await formatOf(request.schema), request.schema, request.options)
       case 'check':
-        return operations.incompatibilities(await formatOf(request.check.schema), request.check)
+        return operations.findSchemaIncompatibilities(await formatOf(request.check.schema), request.check)
       case 'decode':
         return records.decode(request.schema, request.payloads)
       case 'encode':

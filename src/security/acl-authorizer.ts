@@ -3,10 +3,10 @@
 
 import type { AclIndex, AclSubject } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
-import { Ruling } from './operation-sets.ts'
+import { AclDecision } from './operation-sets.ts'
 import { isNodePrincipal, principalText } from './principal.ts'
 import type { AclOperation, AclResource } from './rights.ts'
-import { ruleHost } from './rule-host.ts'
+import { normalizeAclHost } from './rule-host.ts'
 
 export interface AclAuthorizerOptions {
   /** Returns the current ACLs, or undefined if they are not loaded yet, in which case only superusers are allowed. */
@@ -15,10 +15,10 @@ export interface AclAuthorizerOptions {
   readonly superusers: ReadonlySet<string>
   /** `allow.everyone.if.no.acl.found`: whether everyone may access a resource that has no ACL. */
   readonly allowsUnruled: boolean
-  readonly onRefused: (refusal: AccessRefusal) => void
+  readonly onRefused: (refusal: AuthorizationDenial) => void
 }
 
-export interface AccessRefusal {
+export interface AuthorizationDenial {
   readonly requester: Requester
   readonly operation: AclOperation
   readonly resource: AclResource
@@ -65,12 +65,12 @@ export class AclAuthorizer implements Authorizer {
     const principal = principalText(requester.principal)
     if (superusers.has(principal)) return true
     const known = rules()
-    return known !== undefined && byRules(known, { principal, host: ruleHost(requester.clientHost) })
+    return known !== undefined && byRules(known, { principal, host: normalizeAclHost(requester.clientHost) })
   }
 
   #allowed(rules: AclIndex, ruled: AclSubject, operation: AclOperation, resource: AclResource, name: string): boolean {
     const ruling = rules.decide(ruled, operation, resource, name)
-    if (ruling !== Ruling.none) return ruling === Ruling.allowed
-    return this.#options.allowsUnruled && !rules.isRuled(resource, name)
+    if (ruling !== AclDecision.none) return ruling === AclDecision.allowed
+    return this.#options.allowsUnruled && !rules.hasAclsFor(resource, name)
   }
 }

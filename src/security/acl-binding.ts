@@ -2,10 +2,10 @@
 // ResourceType, PatternType, AclOperation and AclPermissionType.
 
 import { principalProblem } from '../base/config/superusers.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from './rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './rights.ts'
 
 /** Kafka's ANY code, which matches every value in an ACL filter. */
-export const ANYTHING = 1
+export const ACL_FILTER_ANY = 1
 
 export const PatternType = {
   /** In a filter, matches every literal, wildcard or prefixed pattern that applies to the resource name. */
@@ -20,7 +20,7 @@ export const Permission = { deny: 2, allow: 3 } as const
 export const ALL_OPERATIONS = 2
 
 /** As a literal resource name, matches every resource of the type. As a host, matches every address. */
-export const WILDCARD = '*'
+export const ACL_WILDCARD = '*'
 
 /** Operations missing from `AclOperation`. Their ACLs are stored, but no request checks them. */
 const OTHER_OPERATIONS = { twoPhaseCommit: 15 } as const
@@ -35,7 +35,7 @@ export const ACL_OPERATIONS: Readonly<Record<string, number>> = {
 const nameIn = (names: Readonly<Record<string, number>>, code: number): string =>
   Object.entries(names).find(([, one]) => one === code)?.[0] ?? String(code)
 
-export const operationName = (operation: number): string => nameIn(ACL_OPERATIONS, operation)
+export const aclOperationName = (operation: number): string => nameIn(ACL_OPERATIONS, operation)
 export const resourceName = (resourceType: number): string => nameIn(ACL_RESOURCES, resourceType)
 
 export interface AclBinding {
@@ -50,7 +50,7 @@ export interface AclBinding {
   readonly permission: number
 }
 
-/** A filter over ACL bindings. A field that is null or `ANYTHING` matches every value. */
+/** A filter over ACL bindings. A field that is null or `ACL_FILTER_ANY` matches every value. */
 export type AclBindingFilter = {
   readonly [Name in keyof AclBinding]: AclBinding[Name] extends string ? AclBinding[Name] | null : AclBinding[Name]
 }
@@ -58,19 +58,19 @@ export type AclBindingFilter = {
 const has = (names: Readonly<Record<string, number>>, code: number): boolean => Object.values(names).includes(code)
 
 /** Formats an ACL for display: `User:alice allow read topic orders…`. */
-export function ruleText(rule: AclBinding): string {
+export function formatAclBinding(rule: AclBinding): string {
   const { principal, host, resourceName: name, patternType } = rule
   return [
-    host === WILDCARD ? principal : `${principal} at ${host}`,
+    host === ACL_WILDCARD ? principal : `${principal} at ${host}`,
     rule.permission === Permission.allow ? 'allow' : 'deny',
-    operationName(rule.operation),
+    aclOperationName(rule.operation),
     resourceName(rule.resourceType),
     patternType === PatternType.prefixed ? `${name}…` : name,
   ].join(' ')
 }
 
 /** Returns an error message if the ACL is invalid. */
-export function ruleProblem(rule: AclBinding): string | undefined {
+export function aclBindingProblem(rule: AclBinding): string | undefined {
   const { resourceType, resourceName, patternType, principal, operation, permission } = rule
   if (!has(ACL_RESOURCES, resourceType)) return 'an ACL must have one specific resource type'
   if (patternType !== PatternType.literal && patternType !== PatternType.prefixed) {
@@ -79,8 +79,8 @@ export function ruleProblem(rule: AclBinding): string | undefined {
   if (!has(ACL_OPERATIONS, operation)) return 'an ACL must have one specific operation, or All'
   if (!has(Permission, permission)) return 'the permission type of an ACL must be Allow or Deny'
   if (resourceName === '') return 'an ACL must have a resource name'
-  if (resourceType === AclResource.cluster && resourceName !== CLUSTER_NAME) {
-    return `the name of the cluster resource must be ${CLUSTER_NAME}`
+  if (resourceType === AclResource.cluster && resourceName !== CLUSTER_RESOURCE_NAME) {
+    return `the name of the cluster resource must be ${CLUSTER_RESOURCE_NAME}`
   }
   return principalProblem(principal)
 }
@@ -88,7 +88,7 @@ export function ruleProblem(rule: AclBinding): string | undefined {
 const NAME_LENGTH_MAX = 1000
 
 /** Returns an error message if the ACL's resource name, principal or host is too long. */
-export function lengthProblem({ resourceName, principal, host }: AclBinding): string | undefined {
+export function aclLengthProblem({ resourceName, principal, host }: AclBinding): string | undefined {
   const isTooLong = [resourceName, principal, host].some(({ length }) => length > NAME_LENGTH_MAX)
   return isTooLong
     ? `The resource name, principal and host of an ACL may have at most ${NAME_LENGTH_MAX} characters each`
@@ -96,27 +96,27 @@ export function lengthProblem({ resourceName, principal, host }: AclBinding): st
 }
 
 /** Returns an error message if the filter is invalid. */
-export function filterProblem(filter: AclBindingFilter): string | undefined {
+export function aclFilterProblem(filter: AclBindingFilter): string | undefined {
   const { resourceType, patternType, operation, permission } = filter
   const isKnown =
-    (resourceType === ANYTHING || has(ACL_RESOURCES, resourceType)) &&
-    (patternType === ANYTHING || has(PatternType, patternType)) &&
-    (operation === ANYTHING || has(ACL_OPERATIONS, operation)) &&
-    (permission === ANYTHING || has(Permission, permission))
+    (resourceType === ACL_FILTER_ANY || has(ACL_RESOURCES, resourceType)) &&
+    (patternType === ACL_FILTER_ANY || has(PatternType, patternType)) &&
+    (operation === ACL_FILTER_ANY || has(ACL_OPERATIONS, operation)) &&
+    (permission === ACL_FILTER_ANY || has(Permission, permission))
   return isKnown ? undefined : 'the filter has an unknown resource type, pattern type, operation or permission type'
 }
 
 /** Whether the filter matches ACLs with this resource pattern. */
-export function takesPattern(
+export function aclFilterMatchesPattern(
   filter: Pick<AclBindingFilter, 'resourceName' | 'patternType'>,
   patternType: number,
   patternName: string,
 ): boolean {
   const { resourceName: name, patternType: wanted } = filter
-  if (wanted !== ANYTHING && wanted !== PatternType.match && wanted !== patternType) return false
+  if (wanted !== ACL_FILTER_ANY && wanted !== PatternType.match && wanted !== patternType) return false
   if (name === null) return true
   if (wanted !== PatternType.match) return name === patternName
   return patternType === PatternType.prefixed
     ? name.startsWith(patternName)
-    : name === patternName || patternName === WILDCARD
+    : name === patternName || patternName === ACL_WILDCARD
 }

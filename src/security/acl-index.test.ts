@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { below, pick, seeded } from '../protocol/testing/random.ts'
-import { type AclBinding, type AclBindingFilter, ANYTHING, PatternType, Permission } from './acl-binding.ts'
+import { randomIntBelow, pick, mulberry32 } from '../protocol/testing/random.ts'
+import { type AclBinding, type AclBindingFilter, ACL_FILTER_ANY, PatternType, Permission } from './acl-binding.ts'
 import { AclIndex, ANY_ACL } from './acl-index.ts'
-import { Ruling } from './operation-sets.ts'
+import { AclDecision } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
 import { AclOperation, AclResource } from './rights.ts'
 import { scenario } from './testing/decision-cases.ts'
@@ -34,7 +34,7 @@ test('ACLs are added and removed idempotently, and leave nothing behind', () => 
     assert.equal(all.has(rule), false)
   }
   assert.deepEqual([all.size, [...all]], [0, []])
-  assert.equal(all.decide({ principal: 'User:a', host: 'h' }, 3, 2, 'a'), Ruling.none)
+  assert.equal(all.decide({ principal: 'User:a', host: 'h' }, 3, 2, 'a'), AclDecision.none)
   assert.equal(before.size, once.size)
 })
 
@@ -53,7 +53,7 @@ test('a filter matches on each of its fields, and on the patterns that apply to 
       .toSorted()
   const orders = { resourceType: AclResource.topic, resourceName: 'orders' }
   assert.deepEqual(found({}), [0, 1, 2, 3, 4])
-  assert.deepEqual(found({ ...orders, patternType: ANYTHING }), [0])
+  assert.deepEqual(found({ ...orders, patternType: ACL_FILTER_ANY }), [0])
   assert.deepEqual(found({ ...orders, patternType: PatternType.match }), [0, 1, 2])
   assert.deepEqual(found({ resourceName: 'ord', patternType: PatternType.literal }), [3])
   assert.deepEqual(found({ patternType: PatternType.prefixed }), [1])
@@ -65,12 +65,13 @@ test('a filter matches on each of its fields, and on the patterns that apply to 
 test('a wildcard ACL also applies to names that begin with an asterisk', () => {
   const all = AclIndex.EMPTY.with({ ...reads, resourceName: '*', permission: Permission.deny })
   const requester = { principal: 'User:alice', host: 'h' }
-  assert.equal(all.decide(requester, AclOperation.read, AclResource.topic, '*x'), Ruling.denied)
+  assert.equal(all.decide(requester, AclOperation.read, AclResource.topic, '*x'), AclDecision.denied)
 })
 
 test('the prefixes of a name are found among many', () => {
-  const random = seeded(3)
-  const name = (): string => Array.from({ length: 1 + below(random, 8) }, () => pick(random, ['a', 'b', 'ä'])).join('')
+  const random = mulberry32(3)
+  const name = (): string =>
+    Array.from({ length: 1 + randomIntBelow(random, 8) }, () => pick(random, ['a', 'b', 'ä'])).join('')
   const prefixes = new Set<string>()
   let table = PrefixTable.empty<string>()
   for (let i = 0; i < 2_000; i++) {
@@ -84,7 +85,7 @@ test('the prefixes of a name are found among many', () => {
     }
     const asked = name()
     const found: string[] = []
-    table.forEachOf(asked, (prefix) => found.push(prefix))
+    table.forEachPrefixOf(asked, (prefix) => found.push(prefix))
     const wanted = [...prefixes].filter((prefix) => asked.startsWith(prefix))
     assert.deepEqual(
       found,

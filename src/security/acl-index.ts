@@ -6,20 +6,20 @@ import { PersistentMap } from '../base/persistent-map.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
-  ANYTHING,
+  ACL_FILTER_ANY,
   PatternType,
   Permission,
-  takesPattern,
-  WILDCARD,
+  aclFilterMatchesPattern,
+  ACL_WILDCARD,
 } from './acl-binding.ts'
 import {
-  changedOperations,
-  isRuledBy,
+  updatedOperationSets,
+  operationSetsContain,
   NO_OPERATIONS,
-  type RuledOperations,
+  type AclOperationSets,
   operationsIn,
-  rulingOf,
-  Ruling,
+  aclDecisionOf,
+  AclDecision,
 } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
 
@@ -29,7 +29,7 @@ interface Patterns<V> {
 }
 
 /** The allowed and denied operations, keyed by host. */
-type HostRules = ReadonlyMap<string, RuledOperations>
+type HostRules = ReadonlyMap<string, AclOperationSets>
 
 /** The ACLs of one resource type. */
 interface TypeRules {
@@ -40,7 +40,7 @@ interface TypeRules {
 
 const NO_PATTERNS = { literal: PersistentMap.empty<never>(), prefixed: PrefixTable.empty<never>() }
 const NO_TYPE: TypeRules = { principals: PersistentMap.empty(), ruled: NO_PATTERNS }
-const NO_HOSTS: ReadonlyMap<string, RuledOperations> = new Map()
+const NO_HOSTS: ReadonlyMap<string, AclOperationSets> = new Map()
 const EVERYBODY = 'User:*'
 
 /** The requester's principal and host, in the format that ACLs use. */
@@ -64,7 +64,7 @@ export class AclIndex {
     const own = this.#types.get(rule.resourceType)?.principals.get(rule.principal)
     if (own === undefined) return false
     const operations = sideOf(own, rule.patternType).get(rule.resourceName)?.get(rule.host)
-    return operations !== undefined && isRuledBy(operations, rule)
+    return operations !== undefined && operationSetsContain(operations, rule)
   }
 
   with(rule: AclBinding): AclIndex {
@@ -76,25 +76,25 @@ export class AclIndex {
   }
 
   /** Evaluates the ACLs for an operation on a resource. Deny takes precedence over Allow. */
-  decide(requester: AclSubject, operation: number, resourceType: number, name: string): Ruling {
+  decide(requester: AclSubject, operation: number, resourceType: number, name: string): AclDecision {
     const principals = this.#types.get(resourceType)?.principals
-    if (principals === undefined) return Ruling.none
-    let found: number = Ruling.none
+    if (principals === undefined) return AclDecision.none
+    let found: number = AclDecision.none
     const look = (hosts: HostRules): void => {
       found |= rulingAt(hosts, requester.host, operation)
     }
     for (const who of [requester.principal, EVERYBODY]) {
       const patterns = principals.get(who)
-      if (patterns !== undefined) forEachOf(patterns, name, look)
+      if (patterns !== undefined) forEachMatchingPattern(patterns, name, look)
     }
     return strongest(found)
   }
 
   /** Whether the resource has any ACL, for any principal. */
-  isRuled(resourceType: number, name: string): boolean {
+  hasAclsFor(resourceType: number, name: string): boolean {
     const type = this.#types.get(resourceType)
     let isRuled = false
-    if (type !== undefined) forEachOf(type.ruled, name, () => (isRuled = true))
+    if (type !== undefined) forEachMatchingPattern(type.ruled, name, () => (isRuled = true))
     return isRuled
   }
 
@@ -107,22 +107,24 @@ export class AclIndex {
     if (principals === undefined) return false
     const both = [principals.get(principal), principals.get(EVERYBODY)].filter((one) => one !== undefined)
     const say = (hosts: HostRules | undefined): number =>
-      hosts === undefined ? Ruling.none : rulingAt(hosts, host, operation, { implied: false })
-    const all = strongest(both.reduce<number>((found, { literal }) => found | say(literal.get(WILDCARD)), Ruling.none))
-    if (all !== Ruling.none) return all === Ruling.allowed
+      hosts === undefined ? AclDecision.none : rulingAt(hosts, host, operation, { implied: false })
+    const all = strongest(
+      both.reduce<number>((found, { literal }) => found | say(literal.get(ACL_WILDCARD)), AclDecision.none),
+    )
+    if (all !== AclDecision.none) return all === AclDecision.allowed
     /** Whether no Deny ACL covers the whole pattern. */
     const isOpen = (name: string, isLiteral: boolean): boolean => {
-      let found: number = Ruling.none
+      let found: number = AclDecision.none
       for (const { literal, prefixed } of both) {
         if (isLiteral) found |= say(literal.get(name))
-        prefixed.forEachOf(name, (hosts) => (found |= say(hosts)))
+        prefixed.forEachPrefixOf(name, (hosts) => (found |= say(hosts)))
       }
-      return (found & Ruling.denied) === 0
+      return (found & AclDecision.denied) === 0
     }
     for (const { literal, prefixed } of both) {
       for (const patterns of [literal, prefixed]) {
         for (const [name, hosts] of patterns) {
-          const isAllowed = (say(hosts) & Ruling.allowed) !== 0
+          const isAllowed = (say(hosts) & AclDecision.allowed) !== 0
           if (isAllowed && isOpen(name, patterns === literal)) return true
         }
       }
@@ -132,12 +134,12 @@ export class AclIndex {
 
   *matching(filter: AclBindingFilter): Iterable<AclBinding> {
     for (const [resourceType, { principals }] of this.#types) {
-      if (filter.resourceType !== ANYTHING && filter.resourceType !== resourceType) continue
+      if (filter.resourceType !== ACL_FILTER_ANY && filter.resourceType !== resourceType) continue
       for (const [principal, patterns] of principals) {
         if (filter.principal !== null && filter.principal !== principal) continue
         for (const patternType of [PatternType.literal, PatternType.prefixed]) {
           for (const [resourceName, hosts] of sideOf(patterns, patternType)) {
-            if (!takesPattern(filter, patternType, resourceName)) continue
+            if (!aclFilterMatchesPattern(filter, patternType, resourceName)) continue
             const pattern = { resourceType, patternType, resourceName, principal }
             for (const entry of entriesOf(hosts, filter)) yield { ...pattern, ...entry }
           }
@@ -156,7 +158,7 @@ export class AclIndex {
     const patterns = type.principals.get(principal) ?? NO_PATTERNS
     const before = sideOf(patterns, patternType).get(resourceName) ?? NO_HOSTS
     const hosts = new Map(before)
-    const operations = changedOperations(hosts.get(host) ?? NO_OPERATIONS, rule, isThere)
+    const operations = updatedOperationSets(hosts.get(host) ?? NO_OPERATIONS, rule, isThere)
     if (operations === undefined) hosts.delete(host)
     else hosts.set(host, operations)
     const own = changed(patterns, patternType, resourceName, hosts.size === 0 ? undefined : hosts)
@@ -171,13 +173,13 @@ export class AclIndex {
 }
 
 export const ANY_ACL: AclBindingFilter = {
-  resourceType: ANYTHING,
+  resourceType: ACL_FILTER_ANY,
   resourceName: null,
-  patternType: ANYTHING,
+  patternType: ACL_FILTER_ANY,
   principal: null,
   host: null,
-  operation: ANYTHING,
-  permission: ANYTHING,
+  operation: ACL_FILTER_ANY,
+  permission: ACL_FILTER_ANY,
 }
 
 const sideOf = <V>({ literal, prefixed }: Patterns<V>, patternType: number): PersistentMap<V> | PrefixTable<V> =>
@@ -193,12 +195,16 @@ function changed<V>(patterns: Patterns<V>, patternType: number, name: string, va
 }
 
 /** Calls `callback` for each literal, wildcard or prefixed pattern that matches the resource name. */
-function forEachOf<V>({ literal, prefixed }: Patterns<V>, name: string, callback: (value: V) => void): void {
+function forEachMatchingPattern<V>(
+  { literal, prefixed }: Patterns<V>,
+  name: string,
+  callback: (value: V) => void,
+): void {
   const own = literal.get(name)
   if (own !== undefined) callback(own)
-  const all = literal.get(WILDCARD)
+  const all = literal.get(ACL_WILDCARD)
   if (all !== undefined) callback(all)
-  prefixed.forEachOf(name, callback)
+  prefixed.forEachPrefixOf(name, callback)
 }
 
 function* entriesOf(
@@ -208,9 +214,9 @@ function* entriesOf(
   for (const [host, operations] of hosts) {
     if (filter.host !== null && filter.host !== host) continue
     for (const permission of [Permission.deny, Permission.allow]) {
-      if (filter.permission !== ANYTHING && filter.permission !== permission) continue
+      if (filter.permission !== ACL_FILTER_ANY && filter.permission !== permission) continue
       for (const operation of operationsIn(operations, permission)) {
-        if (filter.operation !== ANYTHING && filter.operation !== operation) continue
+        if (filter.operation !== ACL_FILTER_ANY && filter.operation !== operation) continue
         yield { host, operation, permission }
       }
     }
@@ -219,14 +225,14 @@ function* entriesOf(
 
 function rulingAt(hosts: HostRules, host: string, operation: number, options?: { readonly implied: boolean }): number {
   const here = hosts.get(host)
-  const anywhere = hosts.get(WILDCARD)
+  const anywhere = hosts.get(ACL_WILDCARD)
   return (
-    (here === undefined ? Ruling.none : rulingOf(here, operation, options)) |
-    (anywhere === undefined ? Ruling.none : rulingOf(anywhere, operation, options))
+    (here === undefined ? AclDecision.none : aclDecisionOf(here, operation, options)) |
+    (anywhere === undefined ? AclDecision.none : aclDecisionOf(anywhere, operation, options))
   )
 }
 
-function strongest(found: number): Ruling {
-  if ((found & Ruling.denied) !== 0) return Ruling.denied
-  return (found & Ruling.allowed) === 0 ? Ruling.none : Ruling.allowed
+function strongest(found: number): AclDecision {
+  if ((found & AclDecision.denied) !== 0) return AclDecision.denied
+  return (found & AclDecision.allowed) === 0 ? AclDecision.none : AclDecision.allowed
 }

@@ -3,7 +3,7 @@
 
 import type { Env, LogFields, Logger } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
-import type { Requester, Via } from './authorizer.ts'
+import type { Requester, RequestInterface } from './authorizer.ts'
 import { principalText } from './principal.ts'
 
 /** The `action` field of an audited change, the same for every interface. Programs match on these values, so never rename one. */
@@ -53,19 +53,19 @@ export interface AuditedChange {
   readonly list?: { readonly name: string; readonly items: readonly string[] }
 }
 
-export type Actor = Requester & { readonly clientId?: string | null }
+export type AuditActor = Requester & { readonly clientId?: string | null }
 
 /** The length at which client-chosen names are truncated. No valid topic name is longer. */
 const NAME_CHARACTERS_MAX = 249
 /** A list is split into a new audit record after the item that reaches this many characters. */
 const LIST_CHARACTERS_MAX = 4_000
 
-export function shortened(text: string, charactersMax: number = NAME_CHARACTERS_MAX): string {
+export function truncateForAudit(text: string, charactersMax: number = NAME_CHARACTERS_MAX): string {
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text
 }
 
 /** The fields that say who sent a request, and how. */
-export function actorFields(actor: Actor): LogFields {
+export function actorFields(actor: AuditActor): LogFields {
   const { principal, clientHost, listener, via = 'kafka', clientId } = actor
   return {
     event: 'access',
@@ -73,21 +73,21 @@ export function actorFields(actor: Actor): LogFields {
     host: clientHost,
     via,
     listener,
-    ...(typeof clientId === 'string' ? { clientId: shortened(clientId) } : {}),
+    ...(typeof clientId === 'string' ? { clientId: truncateForAudit(clientId) } : {}),
     ...(principal.isByToken === true ? { delegationToken: true } : {}),
   }
 }
 
-export function auditChange(log: Logger, actor: Actor, change: AuditedChange): void {
+export function auditChange(log: Logger, actor: AuditActor, change: AuditedChange): void {
   const { action, message, outcome, list } = change
   const fields = { ...change.fields, action, outcome, ...actorFields(actor) }
   if (list === undefined) return log.info(message, fields)
-  for (const items of inRuns(list.items)) {
+  for (const items of splitIntoRecords(list.items)) {
     log.info(message, { [list.name]: items.join(', '), count: items.length, ...fields })
   }
 }
 
-function* inRuns(items: readonly string[]): Iterable<readonly string[]> {
+function* splitIntoRecords(items: readonly string[]): Iterable<readonly string[]> {
   let from = 0
   let characters = 0
   for (const [i, item] of items.entries()) {
@@ -104,7 +104,7 @@ export interface FailedLogin {
   readonly host: string
   readonly listener: string
   /** The interface used. Defaults to the Kafka protocol. */
-  readonly via?: Via
+  readonly via?: RequestInterface
   /** A SASL mechanism, `TLS`, or `Basic` or `Bearer` over HTTP. */
   readonly mechanism?: string | undefined
   /** Set only if the user exists, because an unknown name may be a password that was typed into the wrong field. */
@@ -113,7 +113,7 @@ export interface FailedLogin {
 }
 
 /** Logs failed authentications with a rate limit, because anyone who can reach a port can cause them. */
-export class FailedLogins {
+export class FailedLoginLog {
   readonly #log: SeldomLog
 
   constructor(env: Pick<Env, 'clock' | 'log'>) {
@@ -136,8 +136,8 @@ export function failedLoginFields(failed: FailedLogin): LogFields {
     host,
     via,
     listener,
-    ...(mechanism === undefined ? {} : { mechanism: shortened(mechanism) }),
+    ...(mechanism === undefined ? {} : { mechanism: truncateForAudit(mechanism) }),
     ...(user === undefined ? {} : { user }),
-    reason: shortened(reason),
+    reason: truncateForAudit(reason),
   }
 }

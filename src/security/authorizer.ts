@@ -1,7 +1,7 @@
 // The authorizer interface. Every request is authorized through it, whichever interface it arrived on.
 
 import type { Principal } from './principal.ts'
-import { type AclOperation, AclResource, CLUSTER_NAME } from './rights.ts'
+import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './rights.ts'
 
 /** The identity and origin of a request, on which authorization may depend. */
 export interface Requester {
@@ -11,18 +11,18 @@ export interface Requester {
   /** The listener that received the request. Responses give the addresses of other nodes' listeners with the same name. */
   readonly listener: string
   /** The interface used, for the audit log. Defaults to the Kafka protocol. */
-  readonly via?: Via
+  readonly via?: RequestInterface
 }
 
 /** The interface that a request came through. `node`: a node acts on its own configuration. */
-export type Via = 'kafka' | 'http' | 'console' | 'node'
+export type RequestInterface = 'kafka' | 'http' | 'console' | 'node'
 
 /** Makes synchronous authorization decisions, cheap enough to run for each of a request's thousands of partitions. */
 export interface Authorizer {
   allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean
   /** Whether the requester may perform the operation on at least one resource of the type. */
   allowsAny(requester: Requester, operation: AclOperation, resource: AclResource): boolean
-  /** A variant that makes the same decisions without logging denials (see `quietly`). Absent if this authorizer logs none. */
+  /** A variant that makes the same decisions without logging denials (see `withoutDenialLogging`). Absent if this authorizer logs none. */
   readonly quiet?: Authorizer
 }
 
@@ -30,11 +30,11 @@ export interface Authorizer {
  * Returns an authorizer that does not log denials. Use it for checks that do not fail a request: filtering a list, reporting
  * authorized operations, or trying an alternative permission.
  */
-export const quietly = (authorizer: Authorizer): Authorizer => authorizer.quiet ?? authorizer
+export const withoutDenialLogging = (authorizer: Authorizer): Authorizer => authorizer.quiet ?? authorizer
 
 /** The authorizer that is used when authorization is disabled. It allows everything. */
 export const ALLOWS_ALL: Authorizer = { allows: () => true, allowsAny: () => true }
 
 export function allowsOnCluster(authorizer: Authorizer, requester: Requester, operation: AclOperation): boolean {
-  return authorizer.allows(requester, operation, AclResource.cluster, CLUSTER_NAME)
+  return authorizer.allows(requester, operation, AclResource.cluster, CLUSTER_RESOURCE_NAME)
 }

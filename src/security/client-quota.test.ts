@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
-  quotaAddress,
+  normalizeQuotaAddress,
   type QuotaEntity,
   quotaEntityKey,
   quotaEntityProblem,
-  quotasInForce,
+  effectiveQuotas,
   quotaValueProblem,
 } from './client-quota.ts'
 
@@ -44,7 +44,7 @@ test("of several matching quotas, the first in Kafka's order of precedence appli
   for (const first of ORDER.keys()) {
     const set = ORDER.slice(first).map((path, i) => [entityOf(path), { producer_byte_rate: first + i + 1 }] as const)
     // The order in which they were set does not matter.
-    const found = quotasInForce(tableOf(set.toReversed()), 'alice', 'app')
+    const found = effectiveQuotas(tableOf(set.toReversed()), 'alice', 'app')
     assert.deepEqual(
       found.map(({ value }) => value),
       [first + 1],
@@ -67,10 +67,10 @@ test('each quota key is resolved independently, and does not apply to other clie
     [{ ip: null }, { connection_creation_rate: 4 }],
   ])
   const valuesFor = (user: string, client: string) =>
-    Object.fromEntries(quotasInForce(quotas, user, client).map(({ name, value }) => [name, value]))
+    Object.fromEntries(effectiveQuotas(quotas, user, client).map(({ name, value }) => [name, value]))
   assert.deepEqual(valuesFor('alice', 'app'), { producer_byte_rate: 1, consumer_byte_rate: 3 })
   assert.deepEqual(valuesFor('bob', ''), { producer_byte_rate: 2, consumer_byte_rate: 3 })
-  assert.deepEqual(quotasInForce(tableOf([[{ user: 'al' }, { x: 1 }]]), 'alice', 'app'), [])
+  assert.deepEqual(effectiveQuotas(tableOf([[{ user: 'al' }, { x: 1 }]]), 'alice', 'app'), [])
 })
 
 const parts = (entity: Readonly<Record<string, string | null>>) =>
@@ -123,8 +123,8 @@ test('invalid quota values are rejected', () => {
 })
 
 test('different spellings of an IP address are normalized to one', () => {
-  const same = ['0:0:0:0:0:0:0:1', '::1', '0::0001', '::1%lo'].map(quotaAddress)
+  const same = ['0:0:0:0:0:0:0:1', '::1', '0::0001', '::1%lo'].map(normalizeQuotaAddress)
   assert.deepEqual(new Set(same), new Set(['::1']))
-  assert.equal(quotaAddress('::ffff:10.0.0.1'), '10.0.0.1')
-  assert.equal(quotaAddress('10.0.0.1'), '10.0.0.1')
+  assert.equal(normalizeQuotaAddress('::ffff:10.0.0.1'), '10.0.0.1')
+  assert.equal(normalizeQuotaAddress('10.0.0.1'), '10.0.0.1')
 })

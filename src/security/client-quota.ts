@@ -20,7 +20,7 @@ const CONNECTION_QUOTAS = { connection_creation_rate: { wholeMax: 2 ** 31 - 1 } 
 
 export type ClientQuotaName = keyof typeof CLIENT_QUOTAS
 export const CLIENT_QUOTA_NAMES = Object.keys(CLIENT_QUOTAS) as readonly ClientQuotaName[]
-export const CONNECTION_RATE = 'connection_creation_rate' satisfies keyof typeof CONNECTION_QUOTAS
+export const CONNECTION_RATE_QUOTA = 'connection_creation_rate' satisfies keyof typeof CONNECTION_QUOTAS
 
 const FRACTION_MAX = 1e-6
 const NAME_LENGTH_MAX = 1000
@@ -67,7 +67,7 @@ export const quotaEntityKey = (entity: QuotaEntity): string =>
   JSON.stringify({ user: entity.user, client: entity['client-id'], ip: entity.ip })
 
 /** Normalizes an IP address, so that all of its spellings map to the same quota. */
-export function quotaAddress(host: string): string {
+export function normalizeQuotaAddress(host: string): string {
   const plain = host.toLowerCase().replace(/^::ffff:(?=\d+\.)/, '')
   if (!plain.includes(':')) return plain
   const [address = ''] = plain.split('%')
@@ -81,7 +81,7 @@ function isAddress(text: string): boolean {
   return text.includes(':') && URL.canParse(`http://[${text.split('%')[0]}]`)
 }
 
-export interface QuotaInForce {
+export interface EffectiveQuota {
   readonly name: ClientQuotaName
   readonly value: number
   /** The entity on which the quota is configured. */
@@ -91,12 +91,12 @@ export interface QuotaInForce {
 }
 
 /** Returns the quotas that apply to a client. For each quota name, the first match in Kafka's order of precedence wins. */
-export function quotasInForce(
+export function effectiveQuotas(
   quotas: ReadonlyMap<string, { readonly values: QuotaValues }>,
   user: string,
   clientId: string,
-): readonly QuotaInForce[] {
-  const found = inOrder(user, clientId).flatMap((entity) => {
+): readonly EffectiveQuota[] {
+  const found = entitiesByPrecedence(user, clientId).flatMap((entity) => {
     const values = quotas.get(quotaEntityKey(entity))?.values
     return values === undefined ? [] : [{ entity, values }]
   })
@@ -113,7 +113,7 @@ export function quotasInForce(
 }
 
 /** The entities that can match a client, most specific first. */
-const inOrder = (user: string, clientId: string): readonly QuotaEntity[] => [
+const entitiesByPrecedence = (user: string, clientId: string): readonly QuotaEntity[] => [
   { user, 'client-id': clientId },
   { user, 'client-id': null },
   { user },

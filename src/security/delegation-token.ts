@@ -5,7 +5,7 @@ import { createHmac } from 'node:crypto'
 import type { Principal } from './principal.ts'
 import {
   credentialOf,
-  saltOf,
+  scramSaltFrom,
   saltPassword,
   SCRAM_ITERATIONS,
   type ScramCredential,
@@ -31,7 +31,7 @@ export interface DelegationToken {
 export const isSamePrincipal = (a: Principal, b: Principal): boolean => a.type === b.type && a.name === b.name
 
 /** Whether the principal is the owner or a renewer, and so may describe, renew and expire the token without an ACL. */
-export const belongsTo = ({ owner, renewers }: DelegationToken, somebody: Principal): boolean =>
+export const isTokenOwnerOrRenewer = ({ owner, renewers }: DelegationToken, somebody: Principal): boolean =>
   [owner, ...renewers].some((one) => isSamePrincipal(one, somebody))
 
 /** Derives a token's HMAC, the secret that its holder presents, as Kafka does. */
@@ -45,7 +45,7 @@ export function tokenSecret(key: string, id: string): Uint8Array {
  */
 export function tokenCredential(mechanism: ScramMechanism, secret: Uint8Array): ScramCredential {
   const password = Buffer.from(secret).toString('base64')
-  const salt = saltOf(createHmac('sha512', secret).update(`salt ${mechanism}`).digest())
+  const salt = scramSaltFrom(createHmac('sha512', secret).update(`salt ${mechanism}`).digest())
   const options = { salt, iterations: SCRAM_ITERATIONS.min }
   return credentialOf(mechanism, saltPassword(mechanism, password, options), options)
 }

@@ -1,6 +1,6 @@
 // A minimal ASN.1 DER parser (X.690), sufficient for certificates and keystores.
 
-export interface Der {
+export interface DerValue {
   readonly tag: number
   readonly content: Uint8Array
   /** The complete encoding, including tag and length. */
@@ -9,18 +9,18 @@ export interface Der {
 
 /** The tag bits for a constructed value and for the context-specific class. */
 const CONSTRUCTED = 0x20
-const BY_PLACE = 0x80
+const CONTEXT_SPECIFIC = 0x80
 
 export const DerTag = { integer: 0x02, octets: 0x04, objectId: 0x06, sequence: 0x30, set: 0x31 } as const
 
 /** Returns the context-specific tag `[n]`. `plain` means primitive rather than constructed. */
-export function placeTag(n: number, kind: 'constructed' | 'plain' = 'constructed'): number {
-  return BY_PLACE | n | (kind === 'plain' ? 0 : CONSTRUCTED)
+export function derContextTag(n: number, kind: 'constructed' | 'plain' = 'constructed'): number {
+  return CONTEXT_SPECIFIC | n | (kind === 'plain' ? 0 : CONSTRUCTED)
 }
 
 /** Parses the consecutive DER values in `bytes`. Throws SyntaxError. */
-export function derValues(bytes: Uint8Array): readonly Der[] {
-  const found: Der[] = []
+export function derValues(bytes: Uint8Array): readonly DerValue[] {
+  const found: DerValue[] = []
   for (let at = 0; at < bytes.length;) {
     const tag = bytes[at]!
     const first = bytes[at + 1]
@@ -41,21 +41,21 @@ export function derValues(bytes: Uint8Array): readonly Der[] {
 }
 
 /** Returns the children of a constructed value. Throws SyntaxError if the value is missing or has another tag. */
-export function partsOf(value: Der | undefined, tag: number = DerTag.sequence): readonly Der[] {
-  return derValues(contentOf(value, tag))
+export function derChildren(value: DerValue | undefined, tag: number = DerTag.sequence): readonly DerValue[] {
+  return derValues(derContent(value, tag))
 }
 
 /** Throws SyntaxError where the value is missing or has another tag. */
-export function contentOf(value: Der | undefined, tag: number): Uint8Array {
+export function derContent(value: DerValue | undefined, tag: number): Uint8Array {
   if (value?.tag === tag) return value.content
   throw new SyntaxError(`an ASN.1 value of type ${tag} is missing`)
 }
 
 /** Decodes an object identifier to dotted form, such as `1.2.840.113549.1.7.1`. */
-export function objectIdOf(value: Der | undefined): string {
+export function derObjectId(value: DerValue | undefined): string {
   const numbers: number[] = []
   let number = 0
-  for (const byte of contentOf(value, DerTag.objectId)) {
+  for (const byte of derContent(value, DerTag.objectId)) {
     number = number * 128 + (byte & 0x7f)
     if ((byte & 0x80) !== 0) continue
     if (numbers.length === 0) {
@@ -68,6 +68,6 @@ export function objectIdOf(value: Der | undefined): string {
 }
 
 /** Decodes a small non-negative INTEGER. */
-export function integerOf(value: Der | undefined): number {
-  return contentOf(value, DerTag.integer).reduce((sum, byte) => sum * 256 + byte, 0)
+export function derInteger(value: DerValue | undefined): number {
+  return derContent(value, DerTag.integer).reduce((sum, byte) => sum * 256 + byte, 0)
 }

@@ -1,7 +1,7 @@
 // Formats a certificate's subject as Java does (RFC 2253, X500Principal.getName), because Kafka's principal mapping rules and ACLs
 // use that form: `CN=orders,OU=shop,O=Example\, Inc.,C=DE`.
 
-import { type Der, derValues, DerTag, objectIdOf, partsOf, placeTag } from './der.ts'
+import { type DerValue, derValues, DerTag, derObjectId, derChildren, derContextTag } from './der.ts'
 
 /** The attribute keywords of RFC 2253, 2.3. Any other type is written as its OID, with its value in hexadecimal. */
 const KEYWORDS: Readonly<Record<string, string>> = {
@@ -20,21 +20,21 @@ const KEYWORDS: Readonly<Record<string, string>> = {
 const TEXTS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e])
 
 /** Returns the subject's distinguished name from a DER certificate. Throws SyntaxError. */
-export function subjectOf(certificate: Uint8Array): string {
+export function certificateSubjectOf(certificate: Uint8Array): string {
   const [whole] = derValues(certificate)
-  const fields = partsOf(partsOf(whole)[0])
+  const fields = derChildren(derChildren(whole)[0])
   // The version comes first, except in v1 certificates. Then follow the serial number, algorithm, issuer, validity and subject.
-  const subject = fields[fields[0]?.tag === placeTag(0) ? 5 : 4]
+  const subject = fields[fields[0]?.tag === derContextTag(0) ? 5 : 4]
   // RFC 2253 lists the components in reverse order, with the most significant last.
-  return partsOf(subject)
+  return derChildren(subject)
     .toReversed()
-    .map((part) => partsOf(part, DerTag.set).map(attributeText).join('+'))
+    .map((part) => derChildren(part, DerTag.set).map(attributeText).join('+'))
     .join(',')
 }
 
-function attributeText(attribute: Der): string {
-  const [type, value] = partsOf(attribute)
-  const id = objectIdOf(type)
+function attributeText(attribute: DerValue): string {
+  const [type, value] = derChildren(attribute)
+  const id = derObjectId(type)
   const keyword = KEYWORDS[id]
   if (value === undefined) throw new SyntaxError("an attribute of the certificate's distinguished name has no value")
   if (keyword !== undefined && TEXTS.has(value.tag)) {

@@ -1,8 +1,8 @@
 // Java keystores (JKS): a list of entries, followed by a SHA-1 digest of the password and the list.
 
 import { hash } from 'node:crypto'
-import { contentOf, DerTag, derValues, partsOf } from './der.ts'
-import { type Pkcs12, WrongPassword } from './pkcs12.ts'
+import { derContent, DerTag, derValues, derChildren } from './der.ts'
+import { type KeyStoreContents, WrongPassword } from './pkcs12.ts'
 
 /** The keystore password is correct, but the private key password is not. */
 export class WrongKeyPassword extends Error {
@@ -23,7 +23,7 @@ const utf16 = (password: string): Buffer => Buffer.from(password, 'utf16le').swa
  * As in Java, an empty password skips the integrity check. Keys are returned only with a `keyPassword`. Throws SyntaxError,
  * WrongPassword, WrongKeyPassword.
  */
-export function readJks(bytes: Uint8Array, password: string, keyPassword?: string): Pkcs12 {
+export function readJks(bytes: Uint8Array, password: string, keyPassword?: string): KeyStoreContents {
   const body = Buffer.from(bytes.subarray(0, -DIGEST_BYTES))
   const { certificates, keys } = entriesOf(body, keyPassword !== undefined)
   const digest = sha1(utf16(password), DIGEST_SALT, body)
@@ -35,7 +35,7 @@ export function readJks(bytes: Uint8Array, password: string, keyPassword?: strin
  * Parses the entries. Without `withIssuers` (a truststore), a key entry yields only its own certificate and not its issuers, as in
  * Java.
  */
-function entriesOf(body: Buffer, withIssuers: boolean): Pkcs12 {
+function entriesOf(body: Buffer, withIssuers: boolean): KeyStoreContents {
   let at = 4
   const take = (length: number): Buffer => {
     if (at + length > body.length) throw new SyntaxError('it is truncated')
@@ -67,7 +67,7 @@ function entriesOf(body: Buffer, withIssuers: boolean): Pkcs12 {
 
 /** Decrypts a JKS private key. It lies between a salt and a checksum, XORed with a chain of SHA-1 digests that starts from the salt. */
 function decrypted(encryptedKeyInfo: Uint8Array, password: string): Uint8Array {
-  const data = contentOf(partsOf(derValues(encryptedKeyInfo)[0])[1], DerTag.octets)
+  const data = derContent(derChildren(derValues(encryptedKeyInfo)[0])[1], DerTag.octets)
   const secret = utf16(password)
   let pad = data.subarray(0, DIGEST_BYTES)
   const key = data.subarray(DIGEST_BYTES, -DIGEST_BYTES).map((byte, i) => {

@@ -5,24 +5,30 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { certificatesIn } from '../env/certificates.ts'
-import { subjectOf } from './distinguished-name.ts'
-import { authoritiesOf, expiryMsOf, identityOf, type KeyStore, pemIdentity } from './key-store.ts'
-import { identityFrom, storeFiles } from './store-settings.ts'
+import { certificateSubjectOf } from './distinguished-name.ts'
+import {
+  caCertificatesOf,
+  certificateExpiryMs,
+  tlsIdentityFromKeyStore,
+  type KeyStore,
+  pemIdentity,
+} from './key-store.ts'
+import { tlsIdentityFromSettings, tlsStorePaths } from './store-settings.ts'
 
 const PASSWORD = 'chronik-test'
 const bytesOf = (name: string): Uint8Array => readFileSync(join(import.meta.dirname, 'fixtures', name))
 const store = (name: string, password = PASSWORD, type = ''): KeyStore => ({ bytes: bytesOf(name), type, password })
-const subjects = (pem: Uint8Array): string[] => certificatesIn(pem).map(subjectOf)
+const subjects = (pem: Uint8Array): string[] => certificatesIn(pem).map(certificateSubjectOf)
 
 test('a key and its chain are read from keystores made by any tool', () => {
-  const fromPem = identityOf(store('node.pem'), PASSWORD)
+  const fromPem = tlsIdentityFromKeyStore(store('node.pem'), PASSWORD)
   assert.deepEqual(subjects(fromPem.certificates), [String.raw`CN=node-1,O=Example\, Inc.,C=DE`, 'CN=Test authority'])
-  assert.equal(new Date(expiryMsOf(fromPem)).toISOString().slice(0, 7), '2126-11')
+  assert.equal(new Date(certificateExpiryMs(fromPem)).toISOString().slice(0, 7), '2126-11')
   for (const name of ['keytool-key.p12', 'openssl-3des.p12']) {
-    assert.deepEqual(identityOf(store(name), ''), fromPem, name)
+    assert.deepEqual(tlsIdentityFromKeyStore(store(name), ''), fromPem, name)
   }
-  assert.deepEqual(identityOf(store('keytool-key.p12', PASSWORD, 'JKS'), ''), fromPem)
-  assert.deepEqual(identityOf(store('key.jks', PASSWORD, 'jks'), 'key-password'), fromPem)
+  assert.deepEqual(tlsIdentityFromKeyStore(store('keytool-key.p12', PASSWORD, 'JKS'), ''), fromPem)
+  assert.deepEqual(tlsIdentityFromKeyStore(store('key.jks', PASSWORD, 'jks'), 'key-password'), fromPem)
 })
 
 test('a certificate and its key can be in separate files', () => {
@@ -37,16 +43,16 @@ test('a certificate and its key can be in separate files', () => {
     'ssl.key.password': PASSWORD,
   }
   const text = (name: string): string => texts[name] ?? ''
-  assert.deepEqual(storeFiles(text), ['/tls.crt', '/tls.key'])
+  assert.deepEqual(tlsStorePaths(text), ['/tls.crt', '/tls.key'])
   const fromBoth = (crt: Uint8Array, other: Uint8Array) =>
-    identityFrom(
+    tlsIdentityFromSettings(
       text,
       new Map([
         ['/tls.crt', crt],
         ['/tls.key', other],
       ]),
     )
-  const expected = identityOf(store('node.pem'), PASSWORD)
+  const expected = tlsIdentityFromKeyStore(store('node.pem'), PASSWORD)
   assert.deepEqual(fromBoth(certificates, key), expected)
   // A listener may have its own keystore, whose key takes precedence over the separate key file.
   assert.deepEqual(fromBoth(bytesOf('node.pem'), Buffer.from('another')), expected)
@@ -55,36 +61,36 @@ test('a certificate and its key can be in separate files', () => {
 
 test('a truststore yields its CA certificates without a key', () => {
   for (const name of ['keytool-trust.p12', 'openssl-trust.p12', 'trust.jks']) {
-    assert.deepEqual(subjects(authoritiesOf(store(name))), ['CN=Test authority'], name)
+    assert.deepEqual(subjects(caCertificatesOf(store(name))), ['CN=Test authority'], name)
   }
-  assert.equal(subjects(authoritiesOf(store('node.pem'))).length, 2)
-  assert.equal(subjects(authoritiesOf(store('trust.jks', ''))).length, 1)
+  assert.equal(subjects(caCertificatesOf(store('node.pem'))).length, 2)
+  assert.equal(subjects(caCertificatesOf(store('trust.jks', ''))).length, 1)
 })
 
 test("a JKS truststore does not trust the issuers of a key's certificate", () => {
-  const [own, issuer] = subjects(identityOf(store('key.jks'), 'key-password').certificates)
+  const [own, issuer] = subjects(tlsIdentityFromKeyStore(store('key.jks'), 'key-password').certificates)
   assert.equal(issuer, 'CN=Test authority')
-  assert.deepEqual(subjects(authoritiesOf(store('key.jks'))), [own])
+  assert.deepEqual(subjects(caCertificatesOf(store('key.jks'))), [own])
 })
 
 test('the error for an unusable keystore says how to fix it', () => {
   const refusals: readonly (readonly [() => unknown, RegExp])[] = [
-    [() => identityOf(store('key.jks'), ''), /set it as ssl\.key\.password/],
-    [() => authoritiesOf(store('trust.jks', 'other')), /password is wrong/],
-    [() => authoritiesOf({ ...store('trust.jks'), bytes: bytesOf('trust.jks').subarray(0, 99) }), /truncated/],
-    [() => authoritiesOf(store('openssl-rc2.p12')), /openssl pkcs12 -legacy/],
-    [() => authoritiesOf(store('keytool-trust.p12', 'other')), /password is wrong/],
-    [() => authoritiesOf(store('keytool-trust.p12', '')), /needs a password/],
-    [() => authoritiesOf(store('node.pem', '', 'PKCS12')), /not PKCS12; it looks like PEM/],
-    [() => identityOf(store('keytool-trust.p12'), ''), /contains no private key/],
-    [() => identityOf(store('node.pem'), ''), /encrypted; set ssl\.key\.password/],
-    [() => identityOf(store('node.pem'), 'other'), /does not decrypt its private key/],
+    [() => tlsIdentityFromKeyStore(store('key.jks'), ''), /set it as ssl\.key\.password/],
+    [() => caCertificatesOf(store('trust.jks', 'other')), /password is wrong/],
+    [() => caCertificatesOf({ ...store('trust.jks'), bytes: bytesOf('trust.jks').subarray(0, 99) }), /truncated/],
+    [() => caCertificatesOf(store('openssl-rc2.p12')), /openssl pkcs12 -legacy/],
+    [() => caCertificatesOf(store('keytool-trust.p12', 'other')), /password is wrong/],
+    [() => caCertificatesOf(store('keytool-trust.p12', '')), /needs a password/],
+    [() => caCertificatesOf(store('node.pem', '', 'PKCS12')), /not PKCS12; it looks like PEM/],
+    [() => tlsIdentityFromKeyStore(store('keytool-trust.p12'), ''), /contains no private key/],
+    [() => tlsIdentityFromKeyStore(store('node.pem'), ''), /encrypted; set ssl\.key\.password/],
+    [() => tlsIdentityFromKeyStore(store('node.pem'), 'other'), /does not decrypt its private key/],
   ]
   for (const [act, message] of refusals) assert.throws(act, { name: 'KeyStoreError', message })
   // The certificate has been rotated, but the key has not.
-  const key = identityOf(store('node.pem'), PASSWORD).key
+  const key = tlsIdentityFromKeyStore(store('node.pem'), PASSWORD).key
   const [, authority] = certificatesIn(bytesOf('node.pem'))
-  const other = authoritiesOf({ ...store('keytool-trust.p12') })
+  const other = caCertificatesOf({ ...store('keytool-trust.p12') })
   assert.ok(authority !== undefined)
   assert.throws(() => pemIdentity(other, key, ''), /matches none of its certificates/)
 })
@@ -97,7 +103,7 @@ test('a corrupt keystore is rejected, wherever the corruption is', () => {
     bytes[at]! ^= 0x41
     for (const damaged of [bytes, whole.subarray(0, at)]) {
       try {
-        identityOf({ bytes: damaged, type: '', password: PASSWORD }, '')
+        tlsIdentityFromKeyStore({ bytes: damaged, type: '', password: PASSWORD }, '')
       } catch (error) {
         assert.equal((error as Error).name, 'KeyStoreError', `byte ${at}: ${String(error)}`)
       }

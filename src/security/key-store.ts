@@ -7,7 +7,7 @@ import { parsePointInTime } from '../base/point-in-time.ts'
 import { certificatesIn } from '../env/certificates.ts'
 import type { TlsIdentity } from '../env/tls.ts'
 import { readJks, WrongKeyPassword } from './jks.ts'
-import { type Pkcs12, readPkcs12, WrongPassword } from './pkcs12.ts'
+import { type KeyStoreContents, readPkcs12, WrongPassword } from './pkcs12.ts'
 
 export interface KeyStore {
   readonly bytes: Uint8Array
@@ -29,7 +29,7 @@ type StoreKind = 'PEM' | 'PKCS12' | 'JKS'
  * is used only if the store has none, so a listener with its own keystore need not override the node's key file. Throws
  * KeyStoreError.
  */
-export function identityOf(store: KeyStore, keyPassword: string, separateKey?: Uint8Array): TlsIdentity {
+export function tlsIdentityFromKeyStore(store: KeyStore, keyPassword: string, separateKey?: Uint8Array): TlsIdentity {
   if (kindOf(store) === 'PEM') {
     const key = separateKey === undefined || holdsKey(store.bytes) ? store.bytes : separateKey
     return pemIdentity(store.bytes, key, keyPassword)
@@ -52,11 +52,11 @@ export function pemIdentity(certificates: Uint8Array, key: Uint8Array, keyPasswo
   if (found === null) {
     throw new KeyStoreError('it contains no private key; add a PRIVATE KEY block, or set chronik.ssl.key.location')
   }
-  return identity(certificatesIn(certificates), privateKey(broken(found), keyPassword))
+  return identity(certificatesIn(certificates), privateKey(withPemLineBreaks(found), keyPassword))
 }
 
 /** Restores the line breaks of a PEM key, because a key set on one config line has spaces instead, or no separators. */
-function broken([whole, kind = '', body = '']: readonly string[]): string {
+function withPemLineBreaks([whole, kind = '', body = '']: readonly string[]): string {
   // Leave a key with PEM headers unchanged, because its line breaks are significant.
   if (whole === undefined || body.includes(':')) return whole ?? ''
   const lines = body.replaceAll(/\s/g, '').match(/.{1,64}/g) ?? []
@@ -64,14 +64,14 @@ function broken([whole, kind = '', body = '']: readonly string[]): string {
 }
 
 /** Returns a truststore's CA certificates as PEM. Throws KeyStoreError. */
-export function authoritiesOf(store: KeyStore): Uint8Array {
+export function caCertificatesOf(store: KeyStore): Uint8Array {
   const certificates = kindOf(store) === 'PEM' ? certificatesIn(store.bytes) : unpacked(store).certificates
   if (certificates.length === 0) throw new KeyStoreError('it contains no certificate')
   return pemOf(certificates.map(certificate))
 }
 
 /** Returns the expiry time of the node's own certificate, in milliseconds since 1970. */
-export function expiryMsOf({ certificates }: TlsIdentity): number {
+export function certificateExpiryMs({ certificates }: TlsIdentity): number {
   const [own] = certificatesIn(certificates)
   // As OpenSSL writes it: `Sep  3 21:40:37 2031 GMT`.
   const [month = '', day = '', time, year] = certificate(own ?? new Uint8Array()).validTo.split(/ +/)
@@ -101,7 +101,7 @@ function kindOf({ bytes, type }: KeyStore): StoreKind {
   throw new KeyStoreError(`it is not ${type}; it looks like ${found}`)
 }
 
-function unpacked(store: KeyStore, keyPassword?: string): Pkcs12 {
+function unpacked(store: KeyStore, keyPassword?: string): KeyStoreContents {
   const { bytes, password } = store
   const isJks = kindOf(store) === 'JKS'
   try {
@@ -173,7 +173,7 @@ function pemOf(certificates: readonly X509Certificate[]): Uint8Array {
 }
 
 /** Returns a function that checks whether the certificate is valid for a host name. */
-export function hostCheckOf({ certificates }: TlsIdentity): (host: string) => boolean {
+export function certificateHostChecker({ certificates }: TlsIdentity): (host: string) => boolean {
   const certificate = new X509Certificate(certificates)
   // Reject a leading dot, which OpenSSL would treat as matching any subdomain.
   return (host) => /^\w[\w.-]*$/.test(host) && certificate.checkHost(host) !== undefined

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { PROBLEM_KINDS } from '../base/link-report.ts'
-import { visibleProblems } from './link-problems.ts'
+import { LINK_PROBLEM_KINDS } from '../base/link-report.ts'
+import { visibleLinkProblems } from './link-problems.ts'
 import { AclResource } from './rights.ts'
 
 test('names are filtered by their own ACLs, and the rest needs an ACL on the cluster', () => {
-  const problems = PROBLEM_KINDS.flatMap((kind) => [
+  const problems = LINK_PROBLEM_KINDS.flatMap((kind) => [
     { kind, severity: 'error', message: '', names: ['open', 'secret'], count: 2 },
     { kind, severity: 'error', message: '', names: [], count: 0 },
   ])
-  const visible = visibleProblems(
+  const visible = visibleLinkProblems(
     problems,
     (_operation, resource, name) => resource !== AclResource.cluster && name.endsWith('open'),
   )
@@ -20,7 +20,7 @@ test('names are filtered by their own ACLs, and the rest needs an ACL on the clu
     ['topic open 1', 'config open 1', 'group open 1', 'schema open 1'],
   )
   assert.deepEqual(
-    visibleProblems(problems, () => true),
+    visibleLinkProblems(problems, () => true),
     problems,
   )
 })

@@ -1,16 +1,19 @@
 // Filters a cluster link's reported problems to those that a principal may see.
 
-import type { ReportedProblem } from '../base/link-report.ts'
-import { AclOperation, AclResource, CLUSTER_NAME, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
+import type { LinkProblemSummary } from '../base/link-report.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
 
 type May = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
 /** Removes the names that the principal may not describe, and the problems of which no name remains. */
-export function visibleProblems<Problem extends ReportedProblem>(problems: readonly Problem[], may: May): Problem[] {
+export function visibleLinkProblems<Problem extends LinkProblemSummary>(
+  problems: readonly Problem[],
+  may: May,
+): Problem[] {
   return problems.flatMap((problem) => {
     const { kind, count } = problem
     if (problem.names.length === 0)
-      return may(AclOperation.describe, AclResource.cluster, CLUSTER_NAME) ? [problem] : []
+      return may(AclOperation.describe, AclResource.cluster, CLUSTER_RESOURCE_NAME) ? [problem] : []
     const names = problem.names.filter((name) => isVisible(kind, name, may))
     const hidden = problem.names.length - names.length
     return names.length === 0 ? [] : [{ ...problem, names, count: count - hidden }]
@@ -28,8 +31,8 @@ function isVisible(kind: string, name: string, may: May): boolean {
     case 'schema':
       return may(describe, AclResource.topic, SUBJECT_RESOURCE_PREFIX + name)
     case 'quota':
-      return may(describeConfigs, AclResource.cluster, CLUSTER_NAME)
+      return may(describeConfigs, AclResource.cluster, CLUSTER_RESOURCE_NAME)
     default:
-      return may(describe, AclResource.cluster, CLUSTER_NAME)
+      return may(describe, AclResource.cluster, CLUSTER_RESOURCE_NAME)
   }
 }

@@ -3,16 +3,16 @@
 import { type AclBinding, ALL_OPERATIONS, Permission } from './acl-binding.ts'
 import { AclOperation } from './rights.ts'
 
-export interface RuledOperations {
+export interface AclOperationSets {
   readonly allowed: number
   readonly denied: number
 }
 
-export const NO_OPERATIONS: RuledOperations = { allowed: 0, denied: 0 }
+export const NO_OPERATIONS: AclOperationSets = { allowed: 0, denied: 0 }
 
 /** The result of evaluating ACLs for an operation. Results of several ACLs are combined with bitwise OR. */
-export const Ruling = { none: 0, allowed: 1, denied: 2 } as const
-export type Ruling = (typeof Ruling)[keyof typeof Ruling]
+export const AclDecision = { none: 0, allowed: 1, denied: 2 } as const
+export type AclDecision = (typeof AclDecision)[keyof typeof AclDecision]
 
 const OPERATIONS_END = 16
 
@@ -32,32 +32,32 @@ const ALLOWED_BY: readonly number[] = Array.from(
   (_, operation) => setOf(operation, ALL_OPERATIONS) | (IMPLIED_BY[operation] ?? 0),
 )
 
-export function rulingOf(
-  { allowed, denied }: RuledOperations,
+export function aclDecisionOf(
+  { allowed, denied }: AclOperationSets,
   operation: number,
   { implied }: { readonly implied: boolean } = IMPLIED,
 ): number {
   const itself = (1 << operation) | (1 << ALL_OPERATIONS)
   const enough = implied ? ALLOWED_BY[operation]! : itself
-  return ((denied & itself) === 0 ? 0 : Ruling.denied) | ((allowed & enough) === 0 ? 0 : Ruling.allowed)
+  return ((denied & itself) === 0 ? 0 : AclDecision.denied) | ((allowed & enough) === 0 ? 0 : AclDecision.allowed)
 }
 const IMPLIED = { implied: true }
 
-const sideOf = (permission: number): keyof RuledOperations => (permission === Permission.allow ? 'allowed' : 'denied')
+const sideOf = (permission: number): keyof AclOperationSets => (permission === Permission.allow ? 'allowed' : 'denied')
 
-export function isRuledBy(
-  operations: RuledOperations,
+export function operationSetsContain(
+  operations: AclOperationSets,
   { operation, permission }: Pick<AclBinding, 'operation' | 'permission'>,
 ): boolean {
   return (operations[sideOf(permission)] & (1 << operation)) !== 0
 }
 
 /** Returns the sets with one ACL added (`isThere`) or removed, or undefined if they become empty. */
-export function changedOperations(
-  operations: RuledOperations,
+export function updatedOperationSets(
+  operations: AclOperationSets,
   { operation, permission }: Pick<AclBinding, 'operation' | 'permission'>,
   isThere: boolean,
-): RuledOperations | undefined {
+): AclOperationSets | undefined {
   const side = sideOf(permission)
   const bit = 1 << operation
   const set = isThere ? operations[side] | bit : operations[side] & ~bit
@@ -65,7 +65,7 @@ export function changedOperations(
   return (changed.allowed | changed.denied) === 0 ? undefined : changed
 }
 
-export function operationsIn(operations: RuledOperations, permission: number): number[] {
+export function operationsIn(operations: AclOperationSets, permission: number): number[] {
   const set = operations[sideOf(permission)]
   return Array.from({ length: OPERATIONS_END }, (_, operation) => operation).filter(
     (operation) => (set & (1 << operation)) !== 0,

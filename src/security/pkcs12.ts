@@ -1,9 +1,18 @@
 // Reads PKCS#12 stores (RFC 7292) from keytool, openssl and other tools, with or without a key. Node.js reads only those with a key.
 
 import { createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto'
-import { contentOf, type Der, derValues, DerTag, integerOf, objectIdOf, partsOf, placeTag } from './der.ts'
+import {
+  derContent,
+  type DerValue,
+  derValues,
+  DerTag,
+  derInteger,
+  derObjectId,
+  derChildren,
+  derContextTag,
+} from './der.ts'
 
-export interface Pkcs12 {
+export interface KeyStoreContents {
   /** The certificates in DER, in store order. */
   readonly certificates: readonly Uint8Array[]
   /** The private keys in PKCS#8 DER. */
@@ -56,37 +65,37 @@ const CIPHERS: Readonly<Record<string, { readonly name: string; readonly keyByte
 const ITERATIONS_MAX = 5_000_000
 
 /** Throws WrongPassword, or SyntaxError if the store is corrupt or of an unsupported kind. */
-export function readPkcs12(bytes: Uint8Array, password: string): Pkcs12 {
-  const [, authSafe, mac] = partsOf(derValues(bytes)[0])
+export function readPkcs12(bytes: Uint8Array, password: string): KeyStoreContents {
+  const [, authSafe, mac] = derChildren(derValues(bytes)[0])
   const safes = dataOf(authSafe)
   if (mac !== undefined) checkMac(mac, safes, password)
   const found = { certificates: [] as Uint8Array[], keys: [] as Uint8Array[] }
-  for (const safe of partsOf(derValues(safes)[0])) {
-    const bags = objectIdOf(partsOf(safe)[0]) === Id.data ? dataOf(safe) : opened(safe, password)
-    for (const bag of partsOf(derValues(bags)[0])) takeBag(bag, password, found)
+  for (const safe of derChildren(derValues(safes)[0])) {
+    const bags = derObjectId(derChildren(safe)[0]) === Id.data ? dataOf(safe) : decryptedContentOf(safe, password)
+    for (const bag of derChildren(derValues(bags)[0])) takeBag(bag, password, found)
   }
   return found
 }
 
 function takeBag(
-  bag: Der,
+  bag: DerValue,
   password: string,
   found: { readonly certificates: Uint8Array[]; readonly keys: Uint8Array[] },
 ): void {
-  const [type, held] = partsOf(bag)
-  const [value] = partsOf(held, placeTag(0))
-  switch (objectIdOf(type)) {
+  const [type, held] = derChildren(bag)
+  const [value] = derChildren(held, derContextTag(0))
+  switch (derObjectId(type)) {
     case Id.certificateBag: {
-      const [certificate] = partsOf(partsOf(value)[1], placeTag(0))
-      found.certificates.push(contentOf(certificate, DerTag.octets))
+      const [certificate] = derChildren(derChildren(value)[1], derContextTag(0))
+      found.certificates.push(derContent(certificate, DerTag.octets))
       return
     }
     case Id.keyBag:
       if (value !== undefined) found.keys.push(value.whole)
       return
     case Id.encryptedKeyBag: {
-      const [algorithm, encrypted] = partsOf(value)
-      found.keys.push(decrypted(algorithm, contentOf(encrypted, DerTag.octets), password))
+      const [algorithm, encrypted] = derChildren(value)
+      found.keys.push(decrypted(algorithm, derContent(encrypted, DerTag.octets), password))
       return
     }
     default:
@@ -95,24 +104,24 @@ function takeBag(
 }
 
 /** Returns the content of an unencrypted ContentInfo. */
-function dataOf(info: Der | undefined): Uint8Array {
-  const [type, held] = partsOf(info)
-  if (objectIdOf(type) !== Id.data) throw new SyntaxError('it is signed with a key, not a password')
-  return contentOf(partsOf(held, placeTag(0))[0], DerTag.octets)
+function dataOf(info: DerValue | undefined): Uint8Array {
+  const [type, held] = derChildren(info)
+  if (derObjectId(type) !== Id.data) throw new SyntaxError('it is signed with a key, not a password')
+  return derContent(derChildren(held, derContextTag(0))[0], DerTag.octets)
 }
 
 /** Decrypts the content of an encrypted ContentInfo. */
-function opened(info: Der, password: string): Uint8Array {
-  const [type, held] = partsOf(info)
-  if (objectIdOf(type) !== Id.encryptedData) {
+function decryptedContentOf(info: DerValue, password: string): Uint8Array {
+  const [type, held] = derChildren(info)
+  if (derObjectId(type) !== Id.encryptedData) {
     throw new SyntaxError('it is encrypted with a key, not a password')
   }
-  const [, content] = partsOf(partsOf(held, placeTag(0))[0])
-  const [, algorithm, encrypted] = partsOf(content)
-  return decrypted(algorithm, contentOf(encrypted, placeTag(0, 'plain')), password)
+  const [, content] = derChildren(derChildren(held, derContextTag(0))[0])
+  const [, algorithm, encrypted] = derChildren(content)
+  return decrypted(algorithm, derContent(encrypted, derContextTag(0, 'plain')), password)
 }
 
-function decrypted(algorithm: Der | undefined, bytes: Uint8Array, password: string): Uint8Array {
+function decrypted(algorithm: DerValue | undefined, bytes: Uint8Array, password: string): Uint8Array {
   const { cipher, key, iv } = cipherOf(algorithm, password)
   const decipher = createDecipheriv(cipher, key, iv)
   try {
@@ -123,59 +132,59 @@ function decrypted(algorithm: Der | undefined, bytes: Uint8Array, password: stri
 }
 
 function cipherOf(
-  algorithm: Der | undefined,
+  algorithm: DerValue | undefined,
   password: string,
 ): { readonly cipher: string; readonly key: Uint8Array; readonly iv: Uint8Array } {
-  const [type, parameters] = partsOf(algorithm)
-  const id = objectIdOf(type)
+  const [type, parameters] = derChildren(algorithm)
+  const id = derObjectId(type)
   if (id === Id.tripleDes) {
-    const [salt, count] = partsOf(parameters)
+    const [salt, count] = derChildren(parameters)
     const made = (purpose: number, length: number): Uint8Array =>
       derivedKey(SHA1, {
         purpose,
         password,
         length,
         iterations: iterationsOf(count),
-        salt: contentOf(salt, DerTag.octets),
+        salt: derContent(salt, DerTag.octets),
       })
     return { cipher: 'des-ede3-cbc', key: made(1, 24), iv: made(2, 8) }
   }
   if (id !== Id.pbes2) throw unreadable(id)
-  const [derivation, scheme] = partsOf(parameters)
-  const [derivationType, settings] = partsOf(derivation)
-  const [schemeType, iv] = partsOf(scheme)
-  const cipher = CIPHERS[objectIdOf(schemeType)]
-  if (objectIdOf(derivationType) !== Id.pbkdf2) throw unreadable(objectIdOf(derivationType))
-  if (cipher === undefined) throw unreadable(objectIdOf(schemeType))
-  const [salt, count, ...others] = partsOf(settings)
+  const [derivation, scheme] = derChildren(parameters)
+  const [derivationType, settings] = derChildren(derivation)
+  const [schemeType, iv] = derChildren(scheme)
+  const cipher = CIPHERS[derObjectId(schemeType)]
+  if (derObjectId(derivationType) !== Id.pbkdf2) throw unreadable(derObjectId(derivationType))
+  if (cipher === undefined) throw unreadable(derObjectId(schemeType))
+  const [salt, count, ...others] = derChildren(settings)
   const hmac = others.find(({ tag }) => tag === DerTag.sequence)
-  const digest = hmac === undefined ? 'sha1' : HMACS[objectIdOf(partsOf(hmac)[0])]
-  if (digest === undefined) throw unreadable(objectIdOf(partsOf(hmac)[0]))
-  const saltBytes = contentOf(salt, DerTag.octets)
+  const digest = hmac === undefined ? 'sha1' : HMACS[derObjectId(derChildren(hmac)[0])]
+  if (digest === undefined) throw unreadable(derObjectId(derChildren(hmac)[0]))
+  const saltBytes = derContent(salt, DerTag.octets)
   const key = pbkdf2Sync(password, saltBytes, iterationsOf(count), cipher.keyBytes, digest)
-  return { cipher: cipher.name, key, iv: contentOf(iv, DerTag.octets) }
+  return { cipher: cipher.name, key, iv: derContent(iv, DerTag.octets) }
 }
 
 const unreadable = (id: string): SyntaxError => new SyntaxError(`it is encrypted with an unsupported algorithm (${id})`)
 
-function iterationsOf(value: Der | undefined): number {
-  const count = value === undefined ? 1 : integerOf(value)
+function iterationsOf(value: DerValue | undefined): number {
+  const count = value === undefined ? 1 : derInteger(value)
   if (count >= 1 && count <= ITERATIONS_MAX) return count
   throw new SyntaxError(`its key derivation has an unsupported iteration count of ${count}`)
 }
 
-function checkMac(mac: Der, content: Uint8Array, password: string): void {
-  const [digest, salt, count] = partsOf(mac)
-  const [algorithm, expected] = partsOf(digest)
-  const facts = HASHES[objectIdOf(partsOf(algorithm)[0])]
-  if (facts === undefined) throw unreadable(objectIdOf(partsOf(algorithm)[0]))
-  const expectedBytes = contentOf(expected, DerTag.octets)
+function checkMac(mac: DerValue, content: Uint8Array, password: string): void {
+  const [digest, salt, count] = derChildren(mac)
+  const [algorithm, expected] = derChildren(digest)
+  const facts = HASHES[derObjectId(derChildren(algorithm)[0])]
+  if (facts === undefined) throw unreadable(derObjectId(derChildren(algorithm)[0]))
+  const expectedBytes = derContent(expected, DerTag.octets)
   const key = derivedKey(facts, {
     purpose: 3,
     password,
     length: expectedBytes.length,
     iterations: iterationsOf(count),
-    salt: contentOf(salt, DerTag.octets),
+    salt: derContent(salt, DerTag.octets),
   })
   const actual = createHmac(facts.name, key).update(content).digest()
   // A constant-time comparison is unnecessary, because no attacker who could time it controls the input.

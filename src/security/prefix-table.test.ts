@@ -15,7 +15,7 @@ test('the table behaves like a sorted map, and finds every prefix of a name, lon
     for (let i = 0; i < 50; i++) {
       const name = text()
       const found: number[] = []
-      table.forEachOf(name, (value) => found.push(value))
+      table.forEachPrefixOf(name, (value) => found.push(value))
       const wanted = Array.from(name, (_, at) => map.get(name.slice(0, name.length - at)))
       assert.deepEqual(
         found,

@@ -66,7 +66,7 @@ export class PrefixTable<V> {
    * Calls `callback` for each stored prefix of `name`, longest first. Every key that sorts between a prefix of the name and the name
    * itself starts with that prefix, so the next match is no longer than the common prefix of the name and the last entry visited.
    */
-  forEachOf(name: string, callback: (value: V) => void): void {
+  forEachPrefixOf(name: string, callback: (value: V) => void): void {
     let rest = name
     while (rest !== '') {
       const entry = this.#upTo(rest)

@@ -12,7 +12,7 @@ export interface Principal {
 export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
 
 /** The principal of a client that presents the HTTP API token. Its distinct type prevents a clash with any user name. */
-export const TOKEN_BEARER: Principal = { type: 'Token', name: 'http' }
+export const HTTP_TOKEN_PRINCIPAL: Principal = { type: 'Token', name: 'http' }
 
 /**
  * The principal of a cluster node that makes internal requests on behalf of clients. A client cannot impersonate it, because it is

@@ -21,7 +21,7 @@ export const AclResource = { topic: 2, group: 3, cluster: 4, transactionalId: 5,
 export type AclResource = (typeof AclResource)[keyof typeof AclResource]
 
 /** The name of the single `cluster` resource in ACLs. */
-export const CLUSTER_NAME = 'kafka-cluster'
+export const CLUSTER_RESOURCE_NAME = 'kafka-cluster'
 
 /** Kafka's tools know no resource type for subjects, so a subject is the topic resource with this prefix, which no topic name has. */
 export const SUBJECT_RESOURCE_PREFIX = '/subjects/'
@@ -30,7 +30,7 @@ const { read, write, create, alter, describe, clusterAction } = AclOperation
 const { delete: remove, describeConfigs, alterConfigs, idempotentWrite } = AclOperation
 
 /** The operations that apply to each resource type. */
-export const OPERATIONS_ON: { readonly [Type in AclResource]: readonly AclOperation[] } = {
+export const ACL_OPERATIONS_BY_RESOURCE: { readonly [Type in AclResource]: readonly AclOperation[] } = {
   [AclResource.topic]: [read, write, create, remove, alter, describe, describeConfigs, alterConfigs],
   [AclResource.group]: [read, remove, describe, describeConfigs, alterConfigs],
   [AclResource.cluster]: [create, alter, describe, clusterAction, describeConfigs, alterConfigs, idempotentWrite],
@@ -43,15 +43,15 @@ export const OPERATIONS_ON: { readonly [Type in AclResource]: readonly AclOperat
  * Declares the permissions that a request needs. It enforces nothing: the handler calls the authorizer, and a test compares those
  * calls with this declaration.
  */
-export type Needs =
+export type RequiredPermissions =
   /** No permission is required. */
   | 'nothing'
   /** This operation on the cluster is required. Without it, the whole request is rejected before it is processed. */
   | { readonly request: AclOperation }
   /** These operations are required per resource. Each unauthorized resource gets an error or is omitted from the response. */
-  | { readonly each: NeedsOfEach }
+  | { readonly each: PerResourcePermissions }
 
-export interface NeedsOfEach {
+export interface PerResourcePermissions {
   readonly topic?: readonly AclOperation[]
   readonly group?: readonly AclOperation[]
   readonly transactionalId?: readonly AclOperation[]

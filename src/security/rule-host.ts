@@ -3,7 +3,7 @@
 
 const GROUPS = 8
 
-export function ruleHost(host: string): string {
+export function normalizeAclHost(host: string): string {
   if (!host.includes('::') || host.includes('.')) return host
   const [address = '', ...zone] = host.toLowerCase().split('%')
   const [before = [], after = []] = address.split('::').map((part) => part.split(':').filter((group) => group !== ''))

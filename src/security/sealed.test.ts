@@ -2,25 +2,25 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SEAL_RANDOM_BYTES, Sealer, WrongKey } from './sealed.ts'
+import { SEAL_RANDOM_BYTES, SecretSealer, WrongKey } from './sealed.ts'
 
 const content = new TextEncoder().encode('what users log in by')
 const random = (first: number): Uint8Array => new Uint8Array(SEAL_RANDOM_BYTES).fill(first)
 
 test('sealed data opens with the same passphrase, even in another process', () => {
-  const sealer = new Sealer('a text')
+  const sealer = new SecretSealer('a text')
   const [one, other] = [1, 2].map((first) => sealer.seal(content, 'a cluster', random(first)))
   assert.notDeepEqual(one, other)
   for (const sealed of [one!, other!]) {
     assert.equal(Buffer.from(sealed).includes('users'), false)
-    assert.deepEqual(new Sealer('a text').open(sealed, 'a cluster'), content)
+    assert.deepEqual(new SecretSealer('a text').open(sealed, 'a cluster'), content)
   }
 })
 
 test('a wrong passphrase, a wrong context, and modified or truncated bytes all fail to open', () => {
-  const sealer = new Sealer('a text')
+  const sealer = new SecretSealer('a text')
   const sealed = sealer.seal(content, 'a cluster', random(1))
-  assert.throws(() => new Sealer('another text').open(sealed, 'a cluster'), WrongKey)
+  assert.throws(() => new SecretSealer('another text').open(sealed, 'a cluster'), WrongKey)
   assert.throws(() => sealer.open(sealed, 'another cluster'), WrongKey)
   for (const at of [0, 20, 29, sealed.length - 1]) {
     const changed = sealed.with(at, sealed[at]! ^ 1)

@@ -22,8 +22,8 @@ export class WrongKey extends Error {
 }
 
 /** Encrypts and decrypts secrets with one passphrase. */
-export class Sealer {
-  readonly #text: string
+export class SecretSealer {
+  readonly #passphrase: string
   /** The salt that this instance uses for everything that it seals. */
   #salt: Uint8Array | undefined
   /** The last derived key, cached because scrypt is slow. */
@@ -31,7 +31,7 @@ export class Sealer {
 
   constructor(text: string) {
     assert(text !== '', 'secrets are sealed under an empty text')
-    this.#text = text
+    this.#passphrase = text
   }
 
   /**
@@ -71,7 +71,7 @@ export class Sealer {
   #keyOf(salt: Uint8Array): Uint8Array {
     const text = Buffer.from(salt).toString('hex')
     if (this.#lastKey?.salt !== text) {
-      this.#lastKey = { salt: text, key: scryptSync(this.#text, salt, KEY_BYTES, SCRYPT) }
+      this.#lastKey = { salt: text, key: scryptSync(this.#passphrase, salt, KEY_BYTES, SCRYPT) }
     }
     return this.#lastKey.key
   }

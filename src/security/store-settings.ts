@@ -1,25 +1,25 @@
 // Interprets Kafka's keystore and truststore settings for both nodes and clients: which files they refer to, and what those contain.
 
-import { STORE_LOCATIONS } from '../base/config/encryption-configs.ts'
+import { TLS_FILE_CONFIGS } from '../base/config/encryption-configs.ts'
 import type { TlsIdentity, TlsVersion } from '../env/tls.ts'
-import { authoritiesOf, identityOf, KeyStoreError, pemIdentity } from './key-store.ts'
+import { caCertificatesOf, tlsIdentityFromKeyStore, KeyStoreError, pemIdentity } from './key-store.ts'
 
 /** Returns the value of a setting by name, or an empty string if it is not set. */
-export type SettingText = (name: string) => string
+export type SettingLookup = (name: string) => string
 
 /** The contents of the files that the settings refer to, keyed by path. */
-export type FilesRead = ReadonlyMap<string, Uint8Array>
+export type StoreFileContents = ReadonlyMap<string, Uint8Array>
 
 const KEY_STORE = 'ssl.keystore.location'
 const KEY_FILE = 'chronik.ssl.key.location'
 const TRUST_STORE = 'ssl.truststore.location'
 
-export function storeFiles(text: SettingText): readonly string[] {
-  return STORE_LOCATIONS.map(text).filter((path) => path !== '')
+export function tlsStorePaths(text: SettingLookup): readonly string[] {
+  return TLS_FILE_CONFIGS.map(text).filter((path) => path !== '')
 }
 
 /** Returns the configured certificate chain and private key, or undefined if none is set. Throws KeyStoreError. */
-export function identityFrom(text: SettingText, files: FilesRead): TlsIdentity | undefined {
+export function tlsIdentityFromSettings(text: SettingLookup, files: StoreFileContents): TlsIdentity | undefined {
   const path = text(KEY_STORE)
   const chain = text('ssl.keystore.certificate.chain')
   const key = text('ssl.keystore.key')
@@ -34,11 +34,11 @@ export function identityFrom(text: SettingText, files: FilesRead): TlsIdentity |
   if (bytes === undefined) return undefined
   const type = text('ssl.keystore.type')
   const password = text('ssl.keystore.password')
-  return named(path, () => identityOf({ bytes, type, password }, keyPassword, files.get(text(KEY_FILE))))
+  return named(path, () => tlsIdentityFromKeyStore({ bytes, type, password }, keyPassword, files.get(text(KEY_FILE))))
 }
 
 /** Returns the configured CA certificates as PEM, or undefined if none are set. Throws KeyStoreError. */
-export function authoritiesFrom(text: SettingText, files: FilesRead): Uint8Array | undefined {
+export function caCertificatesFromSettings(text: SettingLookup, files: StoreFileContents): Uint8Array | undefined {
   const path = text(TRUST_STORE)
   const given = text('ssl.truststore.certificates')
   if (given !== '') {
@@ -46,18 +46,18 @@ export function authoritiesFrom(text: SettingText, files: FilesRead): Uint8Array
       throw new KeyStoreError(`${TRUST_STORE} and ssl.truststore.certificates: give one of them`)
     }
     return named('ssl.truststore.certificates', () =>
-      authoritiesOf({ bytes: bytesOf(given), type: 'PEM', password: '' }),
+      caCertificatesOf({ bytes: bytesOf(given), type: 'PEM', password: '' }),
     )
   }
   const bytes = files.get(path)
   if (bytes === undefined) return undefined
   const type = text('ssl.truststore.type')
   const password = text('ssl.truststore.password')
-  return named(path, () => authoritiesOf({ bytes, type, password }))
+  return named(path, () => caCertificatesOf({ bytes, type, password }))
 }
 
 /** Returns the TLS versions in `ssl.enabled.protocols`, ignoring unknown ones. Undefined if it is not set. */
-export function versionsFrom(text: SettingText): readonly TlsVersion[] | undefined {
+export function tlsVersionsFromSettings(text: SettingLookup): readonly TlsVersion[] | undefined {
   const given = text('ssl.enabled.protocols')
   if (given === '') return undefined
   const asked = given.split(',').map((one) => one.trim())

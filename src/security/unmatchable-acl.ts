@@ -1,10 +1,10 @@
 // ACLs that no request can match. The Kafka protocol stores them, as Kafka does. The command line and the HTTP API reject them, because a
 // Deny ACL that matches nothing looks like protection and is none.
 
-import { type AclBinding, PatternType, WILDCARD } from './acl-binding.ts'
-import { ANONYMOUS, principalText, TOKEN_BEARER } from './principal.ts'
+import { type AclBinding, PatternType, ACL_WILDCARD } from './acl-binding.ts'
+import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL } from './principal.ts'
 import { AclResource, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
-import { ruleHost } from './rule-host.ts'
+import { normalizeAclHost } from './rule-host.ts'
 
 // Hosts are compared as text, so only the form in which the node writes a client's address matches.
 const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'
@@ -12,19 +12,19 @@ const GROUP = '(?:0|[1-9a-f][0-9a-f]{0,3})'
 const ADDRESS = new RegExp(`^(?:${OCTET}(?:\\.${OCTET}){3}|${GROUP}(?::${GROUP}){7}(?:%.+)?)$`)
 
 /** Why the ACL can never match a request; undefined if it can. */
-export function whyUnmatchable(acl: AclBinding): string | undefined {
+export function unmatchableAclProblem(acl: AclBinding): string | undefined {
   const { principal, host, resourceType, resourceName: name, patternType } = acl
-  if (host !== WILDCARD && !ADDRESS.test(ruleHost(host))) {
+  if (host !== ACL_WILDCARD && !ADDRESS.test(normalizeAclHost(host))) {
     return (
       `the host "${host}" would match no client: give one IP address (lower case, no leading zeros) or *; ` +
       'host names and address ranges are not supported'
     )
   }
-  if (!principal.startsWith(`${ANONYMOUS.type}:`) && !principal.startsWith(`${TOKEN_BEARER.type}:`)) {
-    return `the principal "${principal}" would match no client: write User:name or ${principalText(TOKEN_BEARER)}`
+  if (!principal.startsWith(`${ANONYMOUS.type}:`) && !principal.startsWith(`${HTTP_TOKEN_PRINCIPAL.type}:`)) {
+    return `the principal "${principal}" would match no client: write User:name or ${principalText(HTTP_TOKEN_PRINCIPAL)}`
   }
-  const isEveryTopic = name === WILDCARD && patternType === PatternType.literal
-  const isSubject = name.startsWith(SUBJECT_RESOURCE_PREFIX) && !name.endsWith(WILDCARD)
+  const isEveryTopic = name === ACL_WILDCARD && patternType === PatternType.literal
+  const isSubject = name.startsWith(SUBJECT_RESOURCE_PREFIX) && !name.endsWith(ACL_WILDCARD)
   if (resourceType === AclResource.topic && !isEveryTopic && !isSubject && /[^\w.-]/.test(name)) {
     return (
       `the name "${name}" would match no topic: give one topic, a prefix without *, ` + 'or * alone and not as a prefix'

@@ -4,10 +4,10 @@ import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { AclIndex } from '../security/acl-index.ts'
-import { ALLOWS_ALL, quietly } from '../security/authorizer.ts'
+import { ALLOWS_ALL, withoutDenialLogging } from '../security/authorizer.ts'
 import { nodePrincipal } from '../security/principal.ts'
 import { AclOperation, AclResource } from '../security/rights.ts'
-import { accessControl } from './access-control.ts'
+import { createAuthorizer } from './access-control.ts'
 
 const requesterOf = (name: string) => ({
   principal: { type: 'User', name },
@@ -21,7 +21,7 @@ function controlled(rules: AclIndex | undefined, configs: Readonly<Record<string
   const staticBroker = new Map(
     Object.entries({ 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', ...configs }),
   )
-  const authorizer = accessControl(resolveBrokerConfigs({ staticBroker }), { clock, log }, () => rules)
+  const authorizer = createAuthorizer(resolveBrokerConfigs({ staticBroker }), { clock, log }, () => rules)
   const reads = (name: string, topic = 't'): boolean =>
     authorizer.allows(requesterOf(name), AclOperation.read, AclResource.topic, topic)
   return { authorizer, clock, lines: log.lines, reads }
@@ -47,7 +47,7 @@ test('until the ACLs are loaded, only superusers and nodes are allowed', () => {
 
 test('a denial is logged once a minute, and checks that reject no request are never logged', () => {
   const { authorizer, clock, lines, reads } = controlled(AclIndex.EMPTY)
-  quietly(authorizer).allows(requesterOf('a'), AclOperation.read, AclResource.topic, 't')
+  withoutDenialLogging(authorizer).allows(requesterOf('a'), AclOperation.read, AclResource.topic, 't')
   assert.equal(lines.length, 0)
   for (let i = 0; i < 5; i++) reads('a')
   assert.deepEqual(lines, [

@@ -1,18 +1,18 @@
 // Creates the authorizer that the node's configs specify.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import { superusersIn } from '../base/config/superusers.ts'
+import { parseSuperusers } from '../base/config/superusers.ts'
 import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
-import { operationName, resourceName } from '../security/acl-binding.ts'
+import { aclOperationName, resourceName } from '../security/acl-binding.ts'
 import type { AclIndex } from '../security/acl-index.ts'
-import { actorFields, shortened } from '../security/audit.ts'
+import { actorFields, truncateForAudit } from '../security/audit.ts'
 import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { principalText } from '../security/principal.ts'
-import { type AccessRefusal, AclAuthorizer } from '../security/acl-authorizer.ts'
+import { type AuthorizationDenial, AclAuthorizer } from '../security/acl-authorizer.ts'
 
 /** `rules` returns undefined until the node has loaded the ACLs. */
-export function accessControl(
+export function createAuthorizer(
   config: BrokerConfigs,
   env: Pick<Env, 'clock' | 'log'>,
   rules: () => AclIndex | undefined,
@@ -21,21 +21,21 @@ export function accessControl(
   const log = new SeldomLog(env)
   return new AclAuthorizer({
     rules,
-    superusers: new Set(superusersIn(config['super.users'])),
+    superusers: new Set(parseSuperusers(config['super.users'])),
     allowsUnruled: config['allow.everyone.if.no.acl.found'],
     onRefused: (refusal) => writeRefusal(log, refusal),
   })
 }
 
-function writeRefusal(log: SeldomLog, { requester, operation, resource, ...asked }: AccessRefusal): void {
-  const name = shortened(asked.name ?? '*')
+function writeRefusal(log: SeldomLog, { requester, operation, resource, ...asked }: AuthorizationDenial): void {
+  const name = truncateForAudit(asked.name ?? '*')
   const principal = principalText(requester.principal)
   log.write('info', `${operation} ${resource} ${name} ${principal}`, 'authorization denied', {
     ...actorFields(requester),
     action: 'authorize',
     outcome: 'denied',
     principal,
-    operation: operationName(operation),
+    operation: aclOperationName(operation),
     resource: resourceName(resource),
     name,
   })

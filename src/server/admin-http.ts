@@ -1,13 +1,13 @@
 // The node's HTTP server. It opens at the very start, so that it reports liveness, and what the node is waiting for, long before the
 // node is ready.
 
-import type { Here } from '../admin/api/here.ts'
+import type { ApiContext } from '../admin/api/here.ts'
 import type { NodeQuotas } from '../admin/api/quota-meter.ts'
 import { ChaosReports } from '../admin/chaos-reports.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
-import { type Accounts, Callers } from '../admin/callers/callers.ts'
-import type { ReadyWhen } from '../admin/health.ts'
+import { type Accounts, HttpAuthenticator } from '../admin/callers/callers.ts'
+import type { ReadinessCriteria } from '../admin/health.ts'
 import { type HttpApi, httpApi, isRegistryPath, registryPortApi } from '../admin/http-api.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
 import { registryBodies } from '../admin/registry-http.ts'
@@ -23,16 +23,16 @@ import { QuietLog } from '../env/quiet-log.ts'
 import { failedLoginFields } from '../security/audit.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { KafkaAccessOptions, NodeKafkaAccess } from './kafka-access.ts'
-import { Watching, type WatchingOptions } from '../admin/watch/watching.ts'
+import { NodeMonitoring, type NodeMonitoringOptions } from '../admin/watch/watching.ts'
 import type { NodeCertificates } from './encrypted-listeners.ts'
-import { letsIn } from './open-listeners.ts'
+import { allowsUnauthenticatedFrom } from './open-listeners.ts'
 import { type ChronikOptions, OptionsError } from './options.ts'
-import { onceNamed } from './own-names.ts'
+import { listenWhenResolvable } from './own-names.ts'
 
-interface Shown {
+interface HttpEndpoints {
   readonly http: NetAddress | undefined
   readonly registryAddress: NetAddress | undefined
-  readonly readiness: (when?: ReadyWhen) => Readiness
+  readonly readiness: (when?: ReadinessCriteria) => Readiness
 }
 
 /** If HTTP is off, this opens no port and only tracks readiness. */
@@ -98,7 +98,7 @@ export class AdminHttp {
     const open = async (at: NetAddress, answer: AnswerHttp, isLarge: LargeBodies['applies']) => {
       const largeBodies = registryBodies(isLarge)
       const listen = () => new NodeHttp().listen(at, answer, { tls, largeBodies })
-      const listener = await (options.cluster ? onceNamed(env, at, listen) : listen())
+      const listener = await (options.cluster ? listenWhenResolvable(env, at, listen) : listen())
       certificates.http?.onListening(listener)
       return listener
     }
@@ -113,7 +113,7 @@ export class AdminHttp {
   }
 
   /** The addresses and readiness that `Chronik` exposes. Readiness is available even if HTTP is off. */
-  get shown(): Shown {
+  get shown(): HttpEndpoints {
     return {
       http: this.address,
       registryAddress: this.#registryListener?.address,
@@ -132,10 +132,10 @@ export class AdminHttp {
   }
 
   /** Serves the data loss API while the node waits for its cluster, because it may not start until a loss is accepted (decision 0023). */
-  async offer(losses: LossAdmin): Promise<void> {
+  async serveLossApi(losses: LossAdmin): Promise<void> {
     if (this.#listener === undefined) return
-    const { hereBeforeServing } = await import('../admin/api/here.ts')
-    const here = hereBeforeServing({ losses, timers: this.#state.timers }, () => {
+    const { startupApiContext } = await import('../admin/api/here.ts')
+    const here = startupApiContext({ losses, timers: this.#state.timers }, () => {
       const readiness = this.#state.readiness()
       return readiness.ready ? 'it has only just begun to serve' : readiness.reason
     })
@@ -144,8 +144,8 @@ export class AdminHttp {
 
   /** Enables the full admin API. From now on, `readiness` determines whether the node is ready. */
   serve(
-    options: WatchingOptions & Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
-    readiness: (when?: ReadyWhen) => Readiness,
+    options: NodeMonitoringOptions & Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
+    readiness: (when?: ReadinessCriteria) => Readiness,
   ): void {
     this.#state.readiness = readiness
     const { broker, controller } = options
@@ -158,7 +158,7 @@ export class AdminHttp {
     }
     if (!this.#state.isWatched) return
     this.#state.nodes = () => options.admin.view().nodes.flatMap(({ http }) => http ?? [])
-    const watching = new Watching(options)
+    const watching = new NodeMonitoring(options)
     const reports = new ChaosReports(options.env.disk, this.#state.reportsDirectory)
     let loading: Promise<NodeKafkaAccess> | undefined
     this.#state.here = async () => {
@@ -190,7 +190,7 @@ export class AdminHttp {
   }
 }
 
-const machineReadiness = (own: Readiness, { shard }: ChronikOptions, when?: ReadyWhen): Readiness =>
+const machineReadiness = (own: Readiness, { shard }: ChronikOptions, when?: ReadinessCriteria): Readiness =>
   own.ready && shard !== undefined ? shard.readinessOfOthers(when) : own
 
 const READY = {
@@ -203,8 +203,8 @@ interface State {
   readonly isWatched: boolean
   readonly timers: Timers
   readonly reportsDirectory: string | undefined
-  readiness: (when?: ReadyWhen) => Readiness
-  here?: (() => Promise<Here>) | undefined
+  readiness: (when?: ReadinessCriteria) => Readiness
+  here?: (() => Promise<ApiContext>) | undefined
   registry?: Broker['registry'] | undefined
   accounts?: Accounts
   quotas?: NodeQuotas
@@ -229,14 +229,14 @@ function callersOf(
   { httpToken, listeners }: Parameters<typeof AdminHttp.open>[0],
   { env, given, certificates }: HttpParts,
   state: State,
-): Callers {
+): HttpAuthenticator {
   const { http } = certificates
-  return new Callers({
+  return new HttpAuthenticator({
     env,
     token: httpToken,
     principalOf: http && ((certificate) => http.principalOf(certificate)),
     accounts: () => state.accounts,
-    letsIn: letsIn(listeners, given),
+    letsIn: allowsUnauthenticatedFrom(listeners, given),
   })
 }
 

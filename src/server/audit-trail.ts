@@ -1,7 +1,7 @@
 // Copies log lines with `event=access` to the audit topic, as JSON, without ever blocking the caller. Lines that time out or overflow
 // the buffer are dropped and counted.
 
-import { WatchedLogger } from '../admin/watch/event-log.ts'
+import { ObservedLogger } from '../admin/watch/event-log.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { Producer } from '../client/producer/producer.ts'
@@ -50,7 +50,7 @@ export class AuditTrail {
   /** Wraps a logger so that its audit lines also go to the audit topic. */
   watch(log: Logger): Logger {
     if (this.#options.topic === '') return log
-    return new WatchedLogger(log, {}, (_level, message, fields) => this.#take(message, fields))
+    return new ObservedLogger(log, {}, (_level, message, fields) => this.#take(message, fields))
   }
 
   /** Starts producing. Call it once the node serves. Resolves with a function that flushes and closes the trail. */

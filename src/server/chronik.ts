@@ -14,43 +14,43 @@ import { PlaceTaken } from '../peers/formation.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
-import type { ReadyWhen } from '../admin/health.ts'
+import type { ReadinessCriteria } from '../admin/health.ts'
 import type { ClusterAdmin, Readiness } from '../admin/cluster-admin.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
 import { EventLog } from '../admin/watch/event-log.ts'
-import { accessControl } from './access-control.ts'
+import { createAuthorizer } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
-import { Closing } from './closing.ts'
+import { CleanupStack } from './closing.ts'
 import { nodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { clusterEncryption } from './cluster-options.ts'
 import { joinCluster } from './members/join.ts'
-import { identify } from './members/node-identity.ts'
+import { resolveNodeIdentity } from './members/node-identity.ts'
 import { IdentityChanged } from './members/removal-watch.ts'
-import { checkNobodyDials } from './members/standalone-check.ts'
+import { checkNoMemberDials } from './members/standalone-check.ts'
 import { clusterAdmin } from './open-admin.ts'
 import { openScaling } from './open-scaling.ts'
-import { type Known, openMetadata } from './open-metadata.ts'
+import { type LateBoundParts, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
-import { MOVES_ALONE } from '../admin/node-cluster-admin.ts'
+import { SINGLE_NODE_LEADER_MOVES } from '../admin/node-cluster-admin.ts'
 import { groupMetadata } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import { declareDiskMetrics, declareProcessMetrics, watchLoop } from '../admin/metrics/process-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMoves } from '../admin/leader-moves.ts'
-import { ownClients } from './own-clients.ts'
+import { openInternalConnector } from './own-clients.ts'
 import { dropOrphans } from '../controller/orphans.ts'
-import { Suspects } from '../broker/suspects.ts'
-import { logHappenings } from '../admin/watch/happenings.ts'
+import { SuspectReplicaMonitor } from '../broker/suspects.ts'
+import { logClusterEvents } from '../admin/watch/happenings.ts'
 import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
-import { OnceInSync } from './once-in-sync.ts'
+import { InitialSyncWatch } from './once-in-sync.ts'
 import { openObjectStorage } from './open-object-storage.ts'
 import { makeFirstUser } from './first-user.ts'
-import { ownNetwork } from './own-names.ts'
+import { dnsWaitingNetwork } from './own-names.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
-import { advertise, type NodeListener, register } from './registering.ts'
+import { advertise, type NodeListener, registerNode } from './registering.ts'
 
 /** Re-exported for programs that embed a node. */
 export type { NodeListener }
@@ -69,9 +69,9 @@ interface Parts {
   readonly losses: LossAdmin
   readonly metrics: Metrics
   readonly tiers: TierAdmin | undefined
-  readonly readiness: (when?: ReadyWhen) => Readiness
+  readonly readiness: (when?: ReadinessCriteria) => Readiness
   readonly leaving: ControlledShutdown | undefined
-  readonly closing: Closing
+  readonly closing: CleanupStack
 }
 
 /** How long a stopping node spends transferring its leaderships. The remaining partitions hold elections. */
@@ -101,11 +101,11 @@ export class Chronik {
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
   /** Whether the node can serve clients, as reported by `/readyz`. */
-  readonly readiness: (when?: ReadyWhen) => Readiness
+  readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Undefined if the node has no object store. */
   readonly tiers: TierAdmin | undefined
   readonly #leaving: ControlledShutdown | undefined
-  readonly #closing: Closing
+  readonly #closing: CleanupStack
   #stopping: Promise<void> | undefined
 
   private constructor(parts: Parts) {
@@ -140,7 +140,7 @@ export class Chronik {
   static async start(options: ChronikOptions = {}): Promise<Chronik> {
     const given = checkOptions(options)
     const world = options.env ?? (await realEnv())
-    const closing = new Closing()
+    const closing = new CleanupStack()
     const dataDir = options.dataDir ?? (await ownDirectory(closing))
     for (const mark = closing.mark(); ;) {
       try {
@@ -181,21 +181,21 @@ interface StartBasis {
 }
 
 /** The first half of startup: opens HTTP and storage, and founds or joins the cluster. */
-async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Closing) {
+async function openMember(asked: ChronikOptions, basis: StartBasis, closing: CleanupStack) {
   const { world, dataDir, given } = basis
-  const { nodeId, options, file, isJoining } = await identify(asked, world, dataDir)
+  const { nodeId, options, file, isJoining } = await resolveNodeIdentity(asked, world, dataDir)
   const { listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
   const metrics = new Metrics()
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
-  const known: Known = { broker: Promise.withResolvers() }
+  const known: LateBoundParts = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
   declareShardMetrics(metrics, options.shard)
   options.shard?.onOpening({ nodeId: isJoining ? undefined : nodeId, metrics })
   closing.add('loop watch', watchLoop(metrics, env))
   const rules = () => known.metadata?.image.accessRules
-  const authorizer = options.authorizer ?? accessControl(startConfig, env, rules)
+  const authorizer = options.authorizer ?? createAuthorizer(startConfig, env, rules)
   const early = { env, given, metrics, closing }
   const certificates = await nodeCertificates({ ...early, listeners, http: options })
   const http = await AdminHttp.open({ ...options, listeners }, { ...early, authorizer, certificates })
@@ -217,7 +217,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
   checkNodeId(store, nodeId, dataDir)
   const unusedRaft = options.cluster === undefined ? asked.cluster?.raft : undefined
   if (unusedRaft !== undefined && store.get(METADATA_LOG_ID) === undefined) {
-    await checkNobodyDials(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
+    await checkNoMemberDials(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
   }
 
   const replication = await openReplication({
@@ -257,7 +257,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
   }
 }
 
-async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Closing): Promise<Parts> {
+async function startParts(asked: ChronikOptions, basis: StartBasis, closing: CleanupStack): Promise<Parts> {
   const { dataDir } = basis
   const member = await openMember(asked, basis, closing)
   const { nodeId, options, listeners, levels, metrics, trail, known, env, events } = member
@@ -304,7 +304,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Clo
   known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
   const bound = advertise(listeners, await broker.bind())
-  await register(controller, env, {
+  await registerNode(controller, env, {
     nodeId,
     directoryId: store.directoryId,
     listeners: bound,
@@ -314,22 +314,22 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Clo
   })
   await makeFirstUser({ env, controller, closing, listeners: bound }, options.firstUser)
   dropOrphans({ env, store, host, controller })
-  const suspects = Suspects.watch({ env, store, controller, log, broker, node, nodeId })
+  const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
   closing.add('suspects', () => suspects.close())
   broker.serve()
-  const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : MOVES_ALONE
+  const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : SINGLE_NODE_LEADER_MOVES
   const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
-  const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
+  const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
-  const once = OnceInSync.watch(held)
+  const once = InitialSyncWatch.watch(held)
   http.serve(served, (when) => readiness(controller, when?.inSync === true ? once : undefined))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
   closing.add('readiness', () => http.leave())
-  closing.add('happenings', logHappenings(parts))
+  closing.add('happenings', logClusterEvents(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })
   const removed = replication.removed.then(async () => {
     const reason = `node ${nodeId} was removed from its cluster and can be switched off`
@@ -348,7 +348,7 @@ function openGroups(
     host,
     shareState,
   }: { readonly controller: MetadataView; readonly host: LogHost; readonly shareState: () => ShareStatePort },
-  closing: Closing,
+  closing: CleanupStack,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
     env,
@@ -377,7 +377,7 @@ function newBroker(
 }
 
 /** A node without a known controller is cut off from the majority, so its metadata may be stale and cannot be changed. */
-function readiness({ controllerId }: MetadataView, once: OnceInSync | undefined): Readiness {
+function readiness({ controllerId }: MetadataView, once: InitialSyncWatch | undefined): Readiness {
   if (controllerId !== undefined) return once?.readiness() ?? { ready: true }
   return { ready: false, reason: 'no controller is known: a majority of the nodes is down or unreachable' }
 }
@@ -391,12 +391,12 @@ const auditTrail = (
 function watched(
   world: Env,
   { cluster }: ChronikOptions,
-  known: Known,
+  known: LateBoundParts,
 ): { readonly env: Env; readonly events: EventLog } {
   const events = new EventLog(world.clock)
   const env = { ...world, log: events.watch(world.log) }
   const onWaiting = (reason: string): void => known.http?.notReady(() => reason)
-  return { env: { ...env, network: ownNetwork(env, cluster !== undefined, onWaiting) }, events }
+  return { env: { ...env, network: dnsWaitingNetwork(env, cluster !== undefined, onWaiting) }, events }
 }
 
 async function realEnv(): Promise<Env> {
@@ -404,7 +404,7 @@ async function realEnv(): Promise<Env> {
   return nodeEnv({ log: { level: 'warn' } })
 }
 
-async function ownDirectory(closing: Closing): Promise<string> {
+async function ownDirectory(closing: CleanupStack): Promise<string> {
   const { temporaryDirectory } = await import('../env/node/temporary-directory.ts')
   const directory = await temporaryDirectory()
   closing.add('temporary directory', () => directory.remove())

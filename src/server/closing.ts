@@ -1,6 +1,6 @@
 // A stack of opened components, which are closed in reverse order after a normal stop or a failed start.
 
-export class Closing {
+export class CleanupStack {
   readonly #steps: { readonly name: string; readonly close: () => Promise<void> | void }[] = []
   /** Each run waits for the previous one, which preserves the closing order. */
   #running: Promise<unknown> | undefined

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
-import { identify } from './members/node-identity.ts'
+import { resolveNodeIdentity } from './members/node-identity.ts'
 import { type ClusterOptions, clusterProblem, clusterWarnings, type ClusterPeer, peersText } from './cluster-options.ts'
 import { checkOptions, OptionsError } from './options.ts'
 
@@ -107,7 +107,7 @@ test('a list of one peer opens the Raft port only with a secret', async () => {
   const raft = { host: '127.0.0.1', port: 9192 }
   const cluster = { raft, peers: [{ nodeId: 1, ...raft }] }
   const opensPort = async (more: object): Promise<boolean> =>
-    (await simulation.settle(identify({ cluster: { ...cluster, ...more } }, env, '/data'))).options.cluster !==
-    undefined
+    (await simulation.settle(resolveNodeIdentity({ cluster: { ...cluster, ...more } }, env, '/data'))).options
+      .cluster !== undefined
   assert.deepEqual([await opensPort({}), await opensPort({ secret: 'x'.repeat(16) })], [false, true])
 })

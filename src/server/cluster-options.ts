@@ -2,11 +2,11 @@
 // cluster forms only when all of them are empty and agree on that list.
 
 import { asNodeId } from '../base/brand.ts'
-import { hostPort, isLoopback, isWildcard } from '../base/hosts.ts'
+import { hostPort, isLoopback, isWildcardAddress } from '../base/hosts.ts'
 import { isSameAddress } from '../peers/membership/member-list.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
 import type { Encryption } from '../peers/transport/encryption.ts'
-import { encrypts, type SecurityProtocol } from '../security/security-protocol.ts'
+import { protocolUsesTls, type SecurityProtocol } from '../security/security-protocol.ts'
 
 export interface RaftAddress {
   readonly host: string
@@ -58,7 +58,7 @@ export function founderOf(
   return peers.find((peer) => peer.nodeId === (nodeId ?? 1))
 }
 
-/** Where the other nodes reach this one. `nodeId`: as given in the options. */
+/** Where the other nodes reach this one. `nodeIdType`: as given in the options. */
 export function raftAddressOf(nodeId: number | undefined, cluster: ClusterOptions): RaftAddress {
   const { host, port } = cluster.advertisedRaft ?? founderOf(nodeId, cluster) ?? cluster.raft
   return { host, port }
@@ -96,7 +96,7 @@ function listProblem(peers: readonly ClusterPeer[]): string | undefined {
     if (!Number.isInteger(nodeId) || nodeId < 0 || nodeId > 2 ** 31 - 1) {
       return `peers: ${nodeId} is not a valid node id; give an integer from 0 to 2147483647`
     }
-    if (isWildcard(host)) {
+    if (isWildcardAddress(host)) {
       return `peers: other nodes cannot connect to ${address}; give the address at which they reach node ${nodeId}`
     }
     if (port < 1 || port > 65_535) {
@@ -118,7 +118,7 @@ function listProblem(peers: readonly ClusterPeer[]): string | undefined {
 
 function addressProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
   const own = raftAddressOf(nodeId, cluster)
-  if (isWildcard(own.host)) {
+  if (isWildcardAddress(own.host)) {
     return `raft: other nodes cannot connect to ${hostPort(own)}; give the address at which they reach this node with --advertised-raft`
   }
   if (own.port === 0) return 'raft: other nodes must find this node after a restart; give a port from 1 to 65535'
@@ -130,7 +130,7 @@ function joinProblem(nodeId: number | undefined, cluster: ClusterOptions): strin
   const { join } = cluster
   if (join === undefined || founderOf(nodeId, cluster) !== undefined) return undefined
   const own = raftAddressOf(nodeId, cluster)
-  const unusable = join.find(({ host, port }) => isWildcard(host) || port === 0)
+  const unusable = join.find(({ host, port }) => isWildcardAddress(host) || port === 0)
   if (unusable !== undefined) {
     return `join: ${hostPort(unusable)} is not the address of a node; give the Raft address of any member`
   }
@@ -206,7 +206,7 @@ export function clusterEncryption(
   listeners: readonly { readonly securityProtocol?: SecurityProtocol }[],
 ): Encryption {
   if (given !== 'auto') return given
-  const encrypted = listeners.some(({ securityProtocol = 'PLAINTEXT' }) => encrypts(securityProtocol))
+  const encrypted = listeners.some(({ securityProtocol = 'PLAINTEXT' }) => protocolUsesTls(securityProtocol))
   return encrypted ? 'preferred' : 'accepted'
 }
 

@@ -6,51 +6,57 @@ import type { Clock, Logger, Timers } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import type { Closing } from './closing.ts'
-import { type HeldBy, heldReplicas, type HeldReplica } from './held-replicas.ts'
-import { allGoAfterMs, goesAfterMs, type Need, needInEachSet, type Others } from './needed.ts'
+import type { CleanupStack } from './closing.ts'
+import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
+import {
+  clusterShutdownDelayMs,
+  shutdownDelayMs,
+  type ReplicaNeed,
+  replicaNeedAcrossVoterSets,
+  type ShutdownPeers,
+} from './needed.ts'
 import { type MachineStop, StopStage } from './shard.ts'
 
-const LOOK_MS = 250
+const CHECK_INTERVAL_MS = 250
 /** A node with many replicas spends at most this fraction of its time checking them. */
-const LOOKING_SHARE = 0.2
+const CHECK_TIME_SHARE = 0.2
 /** No warning is logged this early, because during a full cluster shutdown every node is signalled within this time. */
 const SILENT_MS = 1_000
-const SAY_MS = 30_000
+const REPORT_INTERVAL_MS = 30_000
 /** At most this much time between two checks counts as observed, because a paused process has not watched the cluster. */
 const SEEN_MS_MAX = 1_000
 /** Nodes whose builds do not report reachability are assumed to have reconnected to a restarted node within this time. */
 const NOTICED_MS = 10_000
 
-export interface LeavingOptions extends HeldBy {
+export interface ControlledShutdownOptions extends ReplicaHolder {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly log: Logger }
-  readonly node: HeldBy['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
+  readonly node: ReplicaHolder['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
   readonly waitMs: number
-  readonly closing: Closing
+  readonly closing: CleanupStack
   /** Set if the node is a shard, which stops together with the other shards of its machine. */
   readonly machine?: MachineStop | undefined
 }
 
 /** The result of one check of the cluster. */
-interface Look {
+interface ShutdownCheck {
   /** How long this state must last before the node may stop. Undefined if the node is needed. */
   readonly goesAfterMs: number | undefined
   readonly waitsFor: string
 }
 
 export class ControlledShutdown {
-  readonly #options: LeavingOptions
+  readonly #options: ControlledShutdownOptions
   readonly #closing = new AbortController()
   #running: Promise<void> | undefined
   #onWaiting: (waitsFor: string) => void = () => {}
-  #said: { readonly waitsFor: string; readonly atMs: number } | undefined
+  #lastReport: { readonly waitsFor: string; readonly atMs: number } | undefined
 
-  private constructor(options: LeavingOptions) {
+  private constructor(options: ControlledShutdownOptions) {
     this.#options = options
   }
 
   /** Returns undefined if controlled shutdown is disabled, so that the node stops immediately. */
-  static of(node: Omit<LeavingOptions, 'waitMs'>, waitMs: number): ControlledShutdown | undefined {
+  static of(node: Omit<ControlledShutdownOptions, 'waitMs'>, waitMs: number): ControlledShutdown | undefined {
     if (waitMs === 0) return undefined
     const leaving = new ControlledShutdown({ ...node, waitMs })
     node.closing.add('leaving', () => leaving.close())
@@ -75,7 +81,7 @@ export class ControlledShutdown {
     for (let handedOver = false; ;) {
       await node.cluster.stopOrder.exchange()
       const sinceMs = this.#nowMs
-      const look = await this.#look()
+      const look = await this.#checkCluster()
       if (this.#closing.signal.aborted) return
       const nowMs = this.#nowMs
       const seenMs = spareMs === undefined ? 0 : spareMs + Math.min(nowMs - lookedMs, SEEN_MS_MAX)
@@ -102,8 +108,8 @@ export class ControlledShutdown {
         return
       }
       const isWaiting = nowMs - (untilMs - waitMs) >= SILENT_MS
-      if (isWaiting && look.waitsFor !== '') this.#say(look.waitsFor, untilMs)
-      const pauseMs = Math.max(LOOK_MS, (nowMs - sinceMs) / LOOKING_SHARE)
+      if (isWaiting && look.waitsFor !== '') this.#reportWaiting(look.waitsFor, untilMs)
+      const pauseMs = Math.max(CHECK_INTERVAL_MS, (nowMs - sinceMs) / CHECK_TIME_SHARE)
       await sleepFor(env.timers, Math.min(pauseMs, untilMs - nowMs), this.#closing.signal)
     }
   }
@@ -112,35 +118,35 @@ export class ControlledShutdown {
     this.#closing.abort()
   }
 
-  async #look(): Promise<Look> {
+  async #checkCluster(): Promise<ShutdownCheck> {
     const { env } = this.#options
     const others = this.#others()
-    const together = allGoAfterMs(others)
+    const together = clusterShutdownDelayMs(others)
     if (together !== undefined) return { goesAfterMs: together, waitsFor: '' }
-    const needs = new Set<Need>()
-    const missing = new Missing((peer) => this.#whyNot(peer))
+    const needs = new Set<ReplicaNeed>()
+    const missing = new Missing((peer) => this.#peerProblem(peer))
     for await (const replica of new Turns(env.timers).each(heldReplicas(this.#options))) {
       needs.add(this.#needOf(replica, others, missing))
     }
     const { staying } = this.#others()
     const hasChanged = [...others.staying].some((node) => !staying.has(node))
     if (hasChanged) return { goesAfterMs: undefined, waitsFor: missing.text }
-    return { goesAfterMs: goesAfterMs(needs), waitsFor: missing.text }
+    return { goesAfterMs: shutdownDelayMs(needs), waitsFor: missing.text }
   }
 
-  #others(): Others {
+  #others(): ShutdownPeers {
     const { cluster } = this.#options.node
     const { peers, stopOrder } = cluster
     return {
       up: new Set(peers.filter((peer) => cluster.isUp(peer))),
-      staying: new Set(peers.filter((peer) => this.#whyNot(peer) === undefined)),
-      told: new Set(peers.filter((peer) => stopOrder.isTold(peer))),
+      staying: new Set(peers.filter((peer) => this.#peerProblem(peer) === undefined)),
+      told: new Set(peers.filter((peer) => stopOrder.isStopRequested(peer))),
       members: peers,
     }
   }
 
   /** Returns a human-readable reason why the peer cannot be relied on, or undefined if it can. */
-  #whyNot(peer: NodeId): string | undefined {
+  #peerProblem(peer: NodeId): string | undefined {
     const { cluster } = this.#options.node
     const { stopOrder } = cluster
     if (!cluster.isUp(peer)) return 'is down'
@@ -156,12 +162,12 @@ export class ControlledShutdown {
     return undefined
   }
 
-  #needOf(replica: HeldReplica, nodes: Others, missing: Missing): Need {
+  #needOf(replica: HeldReplica, nodes: ShutdownPeers, missing: Missing): ReplicaNeed {
     const { id, name, voterSet, replicas, minInSync } = replica
     const { nodeId, node } = this.#options
     const others = replicas.filter((other) => other !== nodeId)
     const inSync = node.isr.surelyInSync(id, others)
-    const need = needInEachSet({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
+    const need = replicaNeedAcrossVoterSets({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
     if (need === 'needed' || need === 'unled') missing.add(name, others, inSync)
     return need
   }
@@ -177,10 +183,10 @@ export class ControlledShutdown {
     }
   }
 
-  #say(waitsFor: string, untilMs: number): void {
+  #reportWaiting(waitsFor: string, untilMs: number): void {
     const nowMs = this.#nowMs
-    if (this.#said?.waitsFor === waitsFor && nowMs - this.#said.atMs < SAY_MS) return
-    this.#said = { waitsFor, atMs: nowMs }
+    if (this.#lastReport?.waitsFor === waitsFor && nowMs - this.#lastReport.atMs < REPORT_INTERVAL_MS) return
+    this.#lastReport = { waitsFor, atMs: nowMs }
     this.#onWaiting(waitsFor)
     const seconds = Math.ceil((untilMs - nowMs) / 1_000)
     this.#options.env.log.warn(
@@ -197,12 +203,12 @@ export class ControlledShutdown {
 
 /** Builds a human-readable description of the nodes that the shutdown waits for, and why. */
 class Missing {
-  readonly #whyNot: (node: NodeId) => string | undefined
+  readonly #peerProblem: (node: NodeId) => string | undefined
   readonly #reasons = new Map<NodeId, string>()
   #unled: string | undefined
 
   constructor(whyNot: (node: NodeId) => string | undefined) {
-    this.#whyNot = whyNot
+    this.#peerProblem = whyNot
   }
 
   add(name: string, others: readonly NodeId[], inSync: readonly NodeId[] | undefined): void {
@@ -210,7 +216,7 @@ class Missing {
     for (const node of others) {
       if (this.#reasons.has(node)) continue
       const lacks = inSync?.includes(node) === false ? `is not in the ISR of ${name}` : undefined
-      const reason = this.#whyNot(node) ?? lacks
+      const reason = this.#peerProblem(node) ?? lacks
       if (reason !== undefined) this.#reasons.set(node, `node ${node} ${reason}`)
     }
   }

@@ -3,8 +3,8 @@
 import { listenerConfigText, ownListenerConfigText } from '../base/config/listener-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
-import { encrypts } from '../security/security-protocol.ts'
-import type { Closing } from './closing.ts'
+import { protocolUsesTls } from '../security/security-protocol.ts'
+import type { CleanupStack } from './closing.ts'
 import type { CertificatesEnv, ListenerCertificates } from './listener-certificates.ts'
 import { type ChronikOptions, type ListenerOptions, OptionsError } from './options.ts'
 
@@ -25,12 +25,12 @@ export async function nodeCertificates(node: {
   /** The static configs. */
   readonly given: ConfigTexts
   readonly metrics: Metrics
-  readonly closing: Closing
+  readonly closing: CleanupStack
 }): Promise<NodeCertificates> {
   const { env, given, closing } = node
   const listeners: ListenerCertificates[] = []
   for (const listener of node.listeners) {
-    if (!encrypts(listener.securityProtocol ?? 'PLAINTEXT')) continue
+    if (!protocolUsesTls(listener.securityProtocol ?? 'PLAINTEXT')) continue
     listeners.push(await read(env, listener, given))
   }
   const http = wantsHttps(node.http, given) ? await readForHttp(env, given) : undefined

@@ -6,14 +6,14 @@ import { DONE } from '../controller/commands.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { levelOf } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
-import { type Actor, auditChange } from '../security/audit.ts'
-import { credentialOf, saltedForAll, SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
-import { asksForLogin } from '../security/security-protocol.ts'
-import type { Closing } from './closing.ts'
+import { type AuditActor, auditChange } from '../security/audit.ts'
+import { credentialOf, saltPasswordForAllMechanisms, SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
+import { protocolUsesSasl } from '../security/security-protocol.ts'
+import type { CleanupStack } from './closing.ts'
 import type { ChronikOptions } from './options.ts'
-import { type NodeListener, untilDone } from './registering.ts'
+import { type NodeListener, retryControllerCommand } from './registering.ts'
 
-const CONFIGURED: Actor = {
+const CONFIGURED: AuditActor = {
   principal: { type: 'Config', name: 'first.user.file' },
   clientHost: '',
   listener: '',
@@ -23,7 +23,7 @@ const CONFIGURED: Actor = {
 interface Parts {
   readonly env: Env
   readonly controller: MetadataView
-  readonly closing: Closing
+  readonly closing: CleanupStack
   readonly listeners: readonly NodeListener[]
 }
 
@@ -39,7 +39,7 @@ export async function makeFirstUser(
     return
   }
   if (user === undefined) {
-    const closed = listeners.filter(({ securityProtocol }) => asksForLogin(securityProtocol))
+    const closed = listeners.filter(({ securityProtocol }) => protocolUsesSasl(securityProtocol))
     if (closed.length > 0) {
       env.log.warn(
         'nobody can authenticate with a password: the cluster has no user yet, and first.user.file is not set',
@@ -50,7 +50,7 @@ export async function makeFirstUser(
   }
   const make = async (): Promise<void> => {
     const changes = changesFor(user, env)
-    await untilDone('to create the first user', env, async () => {
+    await retryControllerCommand('to create the first user', env, async () => {
       // The controller checks this too, but one of version 0.2.0 only checks that there is no user at the moment.
       if (hasHadUsers(controller.image)) return DONE
       const [result] = await controller.alterUsers(changes, { firstOnly: true })
@@ -83,7 +83,7 @@ function changesFor(
   { name, password }: NonNullable<ChronikOptions['firstUser']>,
   { random }: Env,
 ): readonly UserChange[] {
-  return saltedForAll(password, (bytes) => random.bytes(bytes)).map((salted) => ({
+  return saltPasswordForAllMechanisms(password, (bytes) => random.bytes(bytes)).map((salted) => ({
     user: name,
     mechanism: SCRAM_MECHANISMS[salted.mechanism].number,
     credential: credentialText(credentialOf(salted.mechanism, salted.saltedPassword, salted)),

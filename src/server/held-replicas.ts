@@ -1,7 +1,7 @@
 // Lists the replicas that the metadata assigns to this node, open or not, with their voters and minimum ISR size.
 
 import type { LogId, NodeId } from '../base/brand.ts'
-import { minInSyncOf } from '../base/config/topic-configs.ts'
+import { effectiveMinIsr } from '../base/config/topic-configs.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { VoterSet } from '../base/voter-set.ts'
 import {
@@ -25,14 +25,14 @@ export interface HeldReplica {
   readonly minInSync: number
 }
 
-export interface HeldBy {
+export interface ReplicaHolder {
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'image' | 'topicConfigs'>
   readonly node: Pick<MultiRaft, 'get' | 'isr'>
 }
 
 /** Lazily yields this node's replicas, the metadata log first. Learner replicas are omitted, because no commit waits for them. */
-export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<HeldReplica> {
+export function* heldReplicas({ nodeId, controller, node }: ReplicaHolder): Generator<HeldReplica> {
   const { topics }: MetadataImage = controller.image
   const metadata = node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
   if (metadata.has(nodeId)) {
@@ -50,7 +50,7 @@ export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<H
       const voterSet = group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
       if (!voterSet.has(nodeId)) continue
       const { nodes: replicas } = voterSet
-      const minInSync = minInSyncOf(config, replicas.length)
+      const minInSync = effectiveMinIsr(config, replicas.length)
       yield { id, name: `${topic.name}-${partition.index}`, voterSet, replicas, minInSync }
     }
   }

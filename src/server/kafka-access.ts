@@ -1,11 +1,11 @@
 // The admin API's Kafka client, opened on first use.
 
-import type { Here, KafkaAccess } from '../admin/api/here.ts'
+import type { ApiContext, KafkaAccess } from '../admin/api/here.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { LinkedTopics } from '../admin/linked-topics.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
-import type { Watching } from '../admin/watch/watching.ts'
+import type { NodeMonitoring } from '../admin/watch/watching.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Producer } from '../client/producer/producer.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -19,11 +19,11 @@ const SCANS_MAX = 2
 export interface KafkaAccessOptions extends NodeClientOptions {
   readonly admin: ClusterAdmin
   readonly controller: MetadataView
-  readonly watching: Watching
+  readonly watching: NodeMonitoring
   readonly reports: ChaosReports
   readonly losses: LossAdmin
-  readonly registry: NonNullable<Here['registry']>
-  readonly cleaner?: Here['cleaner']
+  readonly registry: NonNullable<ApiContext['registry']>
+  readonly cleaner?: ApiContext['cleaner']
 }
 
 export class NodeKafkaAccess implements KafkaAccess {
@@ -38,7 +38,7 @@ export class NodeKafkaAccess implements KafkaAccess {
     this.#client = new NodeClient(options)
   }
 
-  get here(): Here {
+  get here(): ApiContext {
     const { env, admin, controller, losses, cleaner, watching, reports, registry } = this.#options
     const { timers } = env
     const { watch, feed } = watching

@@ -7,21 +7,21 @@ import type { Env, Timer } from '../env/env.ts'
 import type { NetListener } from '../env/network.ts'
 import { readSmallFile } from '../env/small-file.ts'
 import type { ListenTls, TlsTrust } from '../env/tls.ts'
-import { subjectOf } from '../security/distinguished-name.ts'
-import { expiryMsOf, hostCheckOf, KeyStoreError } from '../security/key-store.ts'
+import { certificateSubjectOf } from '../security/distinguished-name.ts'
+import { certificateExpiryMs, certificateHostChecker, KeyStoreError } from '../security/key-store.ts'
 import type { Principal } from '../security/principal.ts'
 import { PrincipalMapping } from '../security/principal-mapping.ts'
 import {
-  authoritiesFrom,
-  type FilesRead,
-  identityFrom,
-  type SettingText,
-  storeFiles,
-  versionsFrom,
+  caCertificatesFromSettings,
+  type StoreFileContents,
+  tlsIdentityFromSettings,
+  type SettingLookup,
+  tlsStorePaths,
+  tlsVersionsFromSettings,
 } from '../security/store-settings.ts'
 
 /** The polling interval. New files are loaded only when two polls agree, because a certificate and its key are written separately. */
-const LOOK_MS = 10_000
+const CHECK_INTERVAL_MS = 10_000
 
 export type CertificatesEnv = Pick<Env, 'clock' | 'disk' | 'log' | 'timers'>
 
@@ -29,13 +29,13 @@ export class ListenerCertificates implements ListenerEncryption {
   readonly listener: string
   readonly tls: Omit<ListenTls, 'onRefused'>
   readonly #env: CertificatesEnv
-  readonly #text: SettingText
+  readonly #text: SettingLookup
   readonly #mapping: PrincipalMapping
-  #inUse: FilesRead
+  #inUse: StoreFileContents
   /** The file contents at the last poll. */
-  #seen: FilesRead
+  #seen: StoreFileContents
   /** The last file contents that were unusable. */
-  #refused: FilesRead | undefined
+  #refused: StoreFileContents | undefined
   #expiryMs: number
   #isValidFor: (host: string) => boolean
   readonly #ports: NetListener[] = []
@@ -45,7 +45,7 @@ export class ListenerCertificates implements ListenerEncryption {
   private constructor(
     env: CertificatesEnv,
     listener: string,
-    settings: { readonly text: SettingText; readonly files: FilesRead; readonly auth: string },
+    settings: { readonly text: SettingLookup; readonly files: StoreFileContents; readonly auth: string },
   ) {
     const { text, files, auth } = settings
     this.#env = env
@@ -55,7 +55,7 @@ export class ListenerCertificates implements ListenerEncryption {
     this.#seen = files
     this.#mapping = PrincipalMapping.parse(text('ssl.principal.mapping.rules'))
     const trust = trustFrom(text, files)
-    const versions = versionsFrom(text)
+    const versions = tlsVersionsFromSettings(text)
     if (auth !== 'none' && trust.authorities === undefined) {
       throw new KeyStoreError(
         `ssl.client.auth=${auth} needs ssl.truststore.location, a file with the CAs of the client certificates`,
@@ -66,15 +66,15 @@ export class ListenerCertificates implements ListenerEncryption {
       ...(versions === undefined ? {} : { versions }),
       ...(auth === 'requested' || auth === 'required' ? { clientCertificates: auth } : {}),
     }
-    this.#expiryMs = expiryMsOf(trust.identity)
-    this.#isValidFor = hostCheckOf(trust.identity)
+    this.#expiryMs = certificateExpiryMs(trust.identity)
+    this.#isValidFor = certificateHostChecker(trust.identity)
   }
 
   /** Fails with an error that `certificatesProblem` can explain. `auth` is the value of `ssl.client.auth`. */
   static async read(
     env: CertificatesEnv,
     listener: string,
-    { text, auth }: { readonly text: SettingText; readonly auth: string },
+    { text, auth }: { readonly text: SettingLookup; readonly auth: string },
   ): Promise<ListenerCertificates> {
     const files = await filesOf(env, text)
     return new ListenerCertificates(env, listener, { text, files, auth })
@@ -92,7 +92,7 @@ export class ListenerCertificates implements ListenerEncryption {
 
   principalOf(certificate: Uint8Array): Principal | undefined {
     try {
-      const name = this.#mapping.nameOf(subjectOf(certificate))
+      const name = this.#mapping.nameOf(certificateSubjectOf(certificate))
       return name === undefined ? undefined : { type: 'User', name }
     } catch (error) {
       // Even a certificate signed by a trusted CA may have an unparseable subject.
@@ -103,7 +103,7 @@ export class ListenerCertificates implements ListenerEncryption {
 
   onListening(port: NetListener): void {
     const isFirst = this.#ports.push(port) === 1
-    if (isFirst && storeFiles(this.#text).length > 0) this.#wait()
+    if (isFirst && tlsStorePaths(this.#text).length > 0) this.#scheduleCheck()
   }
 
   close(): void {
@@ -111,14 +111,14 @@ export class ListenerCertificates implements ListenerEncryption {
     this.#timer?.cancel()
   }
 
-  #wait(): void {
+  #scheduleCheck(): void {
     if (this.#closed) return
-    this.#timer = this.#env.timers.after(LOOK_MS, () => {
-      void this.#look().finally(() => this.#wait())
+    this.#timer = this.#env.timers.after(CHECK_INTERVAL_MS, () => {
+      void this.#reloadIfChanged().finally(() => this.#scheduleCheck())
     })
   }
 
-  async #look(): Promise<void> {
+  async #reloadIfChanged(): Promise<void> {
     const { log } = this.#env
     const { listener } = this
     try {
@@ -132,8 +132,8 @@ export class ListenerCertificates implements ListenerEncryption {
       for (const port of this.#ports) port.renew?.(trust)
       this.#refused = undefined
       this.#inUse = files
-      this.#expiryMs = expiryMsOf(trust.identity)
-      this.#isValidFor = hostCheckOf(trust.identity)
+      this.#expiryMs = certificateExpiryMs(trust.identity)
+      this.#isValidFor = certificateHostChecker(trust.identity)
       const days = Math.floor(this.leftSeconds / 86_400)
       log.info('new certificates are in use', { event: 'node', listener, days })
     } catch (error) {
@@ -157,24 +157,24 @@ export function certificatesProblem(error: unknown): string | undefined {
   return isKnown || error instanceof DiskError ? error.message : undefined
 }
 
-async function filesOf(env: CertificatesEnv, text: SettingText): Promise<FilesRead> {
+async function filesOf(env: CertificatesEnv, text: SettingLookup): Promise<StoreFileContents> {
   const files = new Map<string, Uint8Array>()
-  for (const path of storeFiles(text)) files.set(path, await readSmallFile(path, env.disk))
+  for (const path of tlsStorePaths(text)) files.set(path, await readSmallFile(path, env.disk))
   return files
 }
 
-function trustFrom(text: SettingText, files: FilesRead): TlsTrust {
-  const identity = identityFrom(text, files)
+function trustFrom(text: SettingLookup, files: StoreFileContents): TlsTrust {
+  const identity = tlsIdentityFromSettings(text, files)
   if (identity === undefined) {
     throw new KeyStoreError(
       'TLS needs a certificate: set ssl.keystore.location to a file with the certificate and its key',
     )
   }
-  const authorities = authoritiesFrom(text, files)
+  const authorities = caCertificatesFromSettings(text, files)
   return authorities === undefined ? { identity } : { identity, authorities }
 }
 
-function areSame(files: FilesRead, others: FilesRead | undefined): boolean {
+function areSame(files: StoreFileContents, others: StoreFileContents | undefined): boolean {
   return [...files].every(([path, bytes]) => {
     const other = others?.get(path)
     return other !== undefined && Buffer.compare(bytes, other) === 0

@@ -4,7 +4,7 @@ import type { NodeId } from '../base/brand.ts'
 import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 
 /** The other nodes, as seen by a node that is shutting down. */
-export interface Others {
+export interface ShutdownPeers {
   readonly up: ReadonlySet<NodeId>
   /** The nodes that are up, are staying for now, and have responsive disks with free space. */
   readonly staying: ReadonlySet<NodeId>
@@ -13,7 +13,7 @@ export interface Others {
   readonly members: readonly NodeId[]
 }
 
-export interface LogAround {
+export interface OtherReplicas {
   /** The other nodes that hold a replica. */
   readonly others: readonly NodeId[]
   /** The ISR size that `acks=all` requires. */
@@ -29,9 +29,9 @@ export interface LogAround {
  * - `lost`: too many replicas are down, so this node does not help.
  * - `unled`: enough replicas are up, but there is no leader.
  */
-export type Need = 'spare' | 'needed' | 'lost' | 'unled'
+export type ReplicaNeed = 'spare' | 'needed' | 'lost' | 'unled'
 
-export function needOf({ others, minInSync, inSync }: LogAround, nodes: Others): Need {
+export function replicaNeedOf({ others, minInSync, inSync }: OtherReplicas, nodes: ShutdownPeers): ReplicaNeed {
   const majority = majorityOf(others.length + 1)
   if (others.length < majority) return 'spare'
   const upWithIt = 1 + others.filter((node) => nodes.up.has(node)).length
@@ -44,19 +44,19 @@ export function needOf({ others, minInSync, inSync }: LogAround, nodes: Others):
   return inSync === undefined ? 'unled' : 'needed'
 }
 
-const BY_URGENCY: readonly Need[] = ['lost', 'needed', 'unled', 'spare']
+const BY_URGENCY: readonly ReplicaNeed[] = ['lost', 'needed', 'unled', 'spare']
 
 /** During a change of voters each set needs its majority, so the node is needed if either set needs it and neither is lost. */
-export function needInEachSet(
+export function replicaNeedAcrossVoterSets(
   { nodeId, sets }: { readonly nodeId: NodeId; readonly sets: VoterSet['sets'] },
-  { minInSync, inSync }: Omit<LogAround, 'others'>,
-  nodes: Others,
-): Need {
+  { minInSync, inSync }: Omit<OtherReplicas, 'others'>,
+  nodes: ShutdownPeers,
+): ReplicaNeed {
   const needs = sets
     .filter((set) => set.includes(nodeId))
     .map((set) => {
       const others = set.filter((node) => node !== nodeId)
-      return needOf({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
+      return replicaNeedOf({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
     })
   return BY_URGENCY.find((need) => needs.includes(need)) ?? 'spare'
 }
@@ -67,14 +67,14 @@ const GONE_MS = 2_000
 const UNLED_MS = 10_000
 
 /** Returns how long these needs must last before the node may stop, or undefined if it is needed. */
-export function goesAfterMs(needs: ReadonlySet<Need>): number | undefined {
+export function shutdownDelayMs(needs: ReadonlySet<ReplicaNeed>): number | undefined {
   if (needs.has('needed')) return undefined
   if (needs.has('unled')) return UNLED_MS
   return needs.has('lost') ? GONE_MS : 0
 }
 
-/** Like `goesAfterMs`, for a shutdown of the whole cluster. Returns undefined if this is not one. */
-export function allGoAfterMs({ up, told, members }: Others): number | undefined {
+/** Like `shutdownDelayMs`, for a shutdown of the whole cluster. Returns undefined if this is not one. */
+export function clusterShutdownDelayMs({ up, told, members }: ShutdownPeers): number | undefined {
   if ([...up].some((node) => !told.has(node))) return undefined
   return members.every((node) => told.has(node)) ? 0 : GONE_MS
 }

@@ -4,12 +4,12 @@
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { assert } from '../base/assert.ts'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { hostPort, isWildcard, parseHostPort } from '../base/hosts.ts'
+import { hostPort, isWildcardAddress, parseHostPort } from '../base/hosts.ts'
 import { Cluster } from '../client/cluster.ts'
-import { NOT_TAKEN } from '../peers/transport/client-lane.ts'
+import { HANDSHAKE_REFUSED_CODE } from '../peers/transport/client-lane.ts'
 import type { Env } from '../env/env.ts'
 import { type NetAddress, NetError, type Network } from '../env/network.ts'
-import type { OwnClients } from './own-clients.ts'
+import type { InternalConnector } from './own-clients.ts'
 import type { NodeListener } from './registering.ts'
 
 export const REQUEST_MS_MAX = 5_000
@@ -21,7 +21,7 @@ export interface NodeClientOptions {
   readonly nodeId: number
   /** This node's listeners. The first is used, and other nodes are addressed by their listener of the same name. */
   readonly listeners: readonly NodeListener[]
-  readonly own: OwnClients
+  readonly own: InternalConnector
 }
 
 export class NodeClient {
@@ -60,7 +60,7 @@ export class NodeClient {
 
   get #own(): NetAddress {
     const { host, port } = this.#listener
-    return { host: isWildcard(host) ? 'localhost' : host, port }
+    return { host: isWildcardAddress(host) ? 'localhost' : host, port }
   }
 
   /**
@@ -77,7 +77,7 @@ export class NodeClient {
           return await this.#options.own.connect(to, options?.timeoutMs ?? CONNECT_MS_MAX)
         } catch (error) {
           // Older builds do not accept client connections on the inter-node transport.
-          const isOlder = error instanceof NetError && error.code === NOT_TAKEN
+          const isOlder = error instanceof NetError && error.code === HANDSHAKE_REFUSED_CODE
           if (!isOlder) throw error
           return network.connect(address, options)
         }

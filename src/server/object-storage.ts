@@ -19,7 +19,7 @@ import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { TierCleaner } from '../tiering/clean/clean.ts'
 import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
-import { Copying } from '../tiering/copy/copying.ts'
+import { TierUploader } from '../tiering/copy/copying.ts'
 import { DeletionGuard } from '../tiering/clean/deletion-guard.ts'
 import { BucketFence, type LeaseMetadata } from '../tiering/fence/bucket-fence.ts'
 import { DirectoryMark } from '../tiering/fence/directory-mark.ts'
@@ -27,9 +27,9 @@ import { GuardedStore } from '../tiering/guarded-store.ts'
 import { tieredPartitionOf } from '../tiering/object-names.ts'
 import { TierAdmin } from '../tiering/tier-admin.ts'
 import { TierLists } from '../tiering/tier-list.ts'
-import { leaseRenewalMs, TIER_PACE, type TieringBounds } from '../tiering/tier-pace.ts'
-import { TierReading } from '../tiering/read/tier-reading.ts'
-import type { Closing } from './closing.ts'
+import { leaseRenewalMs, TIER_INTERVALS, type TieringOverrides } from '../tiering/tier-pace.ts'
+import { TierReadService } from '../tiering/read/tier-reading.ts'
+import type { CleanupStack } from './closing.ts'
 
 export interface ObjectStorageOptions {
   readonly env: Env
@@ -38,8 +38,8 @@ export interface ObjectStorageOptions {
   readonly store: ObjectStore
   readonly controller: MetadataView
   readonly metrics: Metrics
-  readonly closing: Closing
-  readonly bounds?: TieringBounds | undefined
+  readonly closing: CleanupStack
+  readonly bounds?: TieringOverrides | undefined
 }
 
 const LOG_INTERVAL_MS = 3_600_000
@@ -50,9 +50,9 @@ export class ObjectStorage {
   readonly #store: ObjectStore
   readonly #lists: TierLists
   readonly #fence: BucketFence
-  readonly #reading: TierReading
+  readonly #reading: TierReadService
   /** Undefined until `serve` is called. */
-  #copying: Copying | undefined
+  #copying: TierUploader | undefined
 
   constructor(options: ObjectStorageOptions) {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
@@ -67,7 +67,7 @@ export class ObjectStorage {
       store: folder,
       metadata: leaseMetadata(controller),
       mark: new DirectoryMark(env.disk, dataDir),
-      renewMs: leaseRenewalMs(bounds.pace ?? TIER_PACE),
+      renewMs: leaseRenewalMs(bounds.pace ?? TIER_INTERVALS),
     })
     closing.add('the bucket lease', () => this.#fence.close())
     const deletions = new DeletionGuard({
@@ -77,7 +77,7 @@ export class ObjectStorage {
       log: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
     })
     this.#store = new GuardedStore({ store: folder, fence: this.#fence, deletions })
-    this.#reading = new TierReading({
+    this.#reading = new TierReadService({
       env,
       metrics,
       directory: dataDir,
@@ -109,7 +109,7 @@ export class ObjectStorage {
   serve(broker: Pick<Broker, 'partitions' | 'isBusy'>): TierAdmin {
     const { env, nodeId, controller, metrics, closing, bounds } = this.#options
     this.#fence.start()
-    const copying = new Copying({
+    const copying = new TierUploader({
       env,
       metrics,
       store: this.#store,

@@ -8,28 +8,28 @@ import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
-import type { Closing } from './closing.ts'
-import { type HeldBy, heldReplicas, type HeldReplica } from './held-replicas.ts'
+import type { CleanupStack } from './closing.ts'
+import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
 
 /** Leaders report lagging replicas twice a second. */
-const LOOK_MS = 600
+const CHECK_INTERVAL_MS = 600
 /** After this many checks, all replicas are rechecked and not only the missing ones, because topics may have been deleted. */
-const LOOKS_PER_ROUND = 10
+const CHECKS_PER_ROUND = 10
 /**
  * The number of consecutive checks in which all replicas must be in sync. A new leader treats all replicas as in sync for a second,
  * and reports lagging ones half a second later, so the checks must span longer than that.
  */
-const SURE_LOOKS = 4
+const CONFIRMING_CHECKS = 4
 /** A partition that is leaderless for this long is missing more than this node, so readiness stops waiting for it. */
 const LEADERLESS_MS_MAX = 30_000
 
-export interface OnceInSyncOptions extends HeldBy {
-  readonly closing: Closing
+export interface InitialSyncWatchOptions extends ReplicaHolder {
+  readonly closing: CleanupStack
   readonly env: { readonly clock: Clock; readonly timers: Timers }
 }
 
-export class OnceInSync {
-  readonly #options: OnceInSyncOptions
+export class InitialSyncWatch {
+  readonly #options: InitialSyncWatchOptions
   /** The replicas held at startup. Later ones start in sync, and would block readiness if topics were created continuously. */
   readonly #held = new Set<LogId>()
   /** When each log was first seen without a leader. */
@@ -38,12 +38,12 @@ export class OnceInSync {
   #missing: readonly HeldReplica[] = []
   readonly #closing = new AbortController()
 
-  private constructor(options: OnceInSyncOptions) {
+  private constructor(options: InitialSyncWatchOptions) {
     this.#options = options
   }
 
-  static watch(options: OnceInSyncOptions): OnceInSync {
-    const watch = new OnceInSync(options)
+  static watch(options: InitialSyncWatchOptions): InitialSyncWatch {
+    const watch = new InitialSyncWatch(options)
     options.closing.add('once in sync', () => watch.close())
     void watch.#run()
     return watch
@@ -65,12 +65,12 @@ export class OnceInSync {
 
   async #run(): Promise<void> {
     for await (const { id } of this.#each(heldReplicas(this.#options))) this.#held.add(id)
-    const loop = new RetryLoop(this.#options.env, { delay: LOOK_MS, signal: this.#closing.signal })
+    const loop = new RetryLoop(this.#options.env, { delay: CHECK_INTERVAL_MS, signal: this.#closing.signal })
     for (let inSync = 0; ;) {
       this.#missing = await this.#missingAmong(heldReplicas(this.#options))
       inSync = this.#missing.length === 0 ? inSync + 1 : 0
-      if (inSync === SURE_LOOKS || !(await loop.again())) break
-      for (let look = 1; look < LOOKS_PER_ROUND && this.#missing.length > 0; look++) {
+      if (inSync === CONFIRMING_CHECKS || !(await loop.again())) break
+      for (let look = 1; look < CHECKS_PER_ROUND && this.#missing.length > 0; look++) {
         this.#missing = await this.#missingAmong(this.#missing)
         if (!(await loop.again())) return
       }

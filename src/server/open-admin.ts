@@ -1,10 +1,10 @@
 // Builds the operator's view of the cluster from this node's parts.
 
-import { type LeaderMoves, NodeClusterAdmin, type PeerFacts } from '../admin/node-cluster-admin.ts'
+import { type LeaderMoves, NodeClusterAdmin, type PeerNodeStatus } from '../admin/node-cluster-admin.ts'
 import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { Suspects } from '../broker/suspects.ts'
+import type { SuspectReplicaMonitor } from '../broker/suspects.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
@@ -14,7 +14,7 @@ export function clusterAdmin(parts: {
   readonly env: Env
   readonly nodeId: NodeId
   readonly node: MultiRaft
-  readonly suspects: Suspects
+  readonly suspects: SuspectReplicaMonitor
   readonly controller: MetadataView
   readonly broker: Broker
   readonly log: ReplicatedLog
@@ -41,13 +41,13 @@ export function clusterAdmin(parts: {
 function factsOf(
   of: NodeId,
   here: { readonly nodeId: NodeId; readonly node: MultiRaft; readonly controller: MetadataView },
-): PeerFacts {
+): PeerNodeStatus {
   const { nodeId, node, controller } = here
   const { brokers, draining } = controller.image
   const isSelf = of === nodeId
   const registered = brokers.get(String(of))
   const encrypted = node.cluster.encryptsWith(of)
-  const trouble = node.cluster.troubleWith(of)
+  const trouble = node.cluster.connectionProblemOf(of)
   return {
     up: isSelf || node.cluster.isUp(of),
     bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),

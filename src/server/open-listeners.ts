@@ -3,18 +3,21 @@
 import { listenerConfigText } from '../base/config/listener-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { isLoopback } from '../base/hosts.ts'
-import { asksForLogin, encrypts } from '../security/security-protocol.ts'
+import { protocolUsesSasl, protocolUsesTls } from '../security/security-protocol.ts'
 import type { ListenerOptions } from './options.ts'
 
-export function isOpen({ name, securityProtocol }: ListenerOptions, config: ConfigTexts): boolean {
-  if (asksForLogin(securityProtocol)) return false
+export function isUnauthenticatedListener({ name, securityProtocol }: ListenerOptions, config: ConfigTexts): boolean {
+  if (protocolUsesSasl(securityProtocol)) return false
   const auth = listenerConfigText(config, name, 'ssl.client.auth')
-  return !encrypts(securityProtocol ?? 'PLAINTEXT') || auth !== 'required'
+  return !protocolUsesTls(securityProtocol ?? 'PLAINTEXT') || auth !== 'required'
 }
 
 /** Returns a predicate for whether a client from `host` can reach such a listener. */
-export function letsIn(listeners: readonly ListenerOptions[], config: ConfigTexts): (host: string) => boolean {
-  const open = listeners.filter((listener) => isOpen(listener, config))
+export function allowsUnauthenticatedFrom(
+  listeners: readonly ListenerOptions[],
+  config: ConfigTexts,
+): (host: string) => boolean {
+  const open = listeners.filter((listener) => isUnauthenticatedListener(listener, config))
   const isOpenToAll = open.some(({ host }) => !isLoopback(host))
   return (host) => isOpenToAll || (open.length > 0 && isLoopback(host))
 }

@@ -3,16 +3,16 @@
 import { lossAdmin } from '../admin/node-loss-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
-import { Level, levelProblem, type LevelRange } from '../base/format-level.ts'
+import { Level, unsupportedLevelProblem, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
 import { opaqueBody } from '../peers/rpc-bodies.ts'
-import { VoterSteps } from '../broker/voter-steps.ts'
+import { VoterChangeDriver } from '../broker/voter-steps.ts'
 import type { ControllerLink } from '../controller/command-forwarder.ts'
 import { Controller } from '../controller/controller.ts'
 import { DirectoryLevel } from '../controller/directory-level.ts'
-import { LevelRise } from '../controller/level-rise.ts'
+import { FeatureLevelUpgrader } from '../controller/level-rise.ts'
 import { MemberRemover } from '../controller/members/member-remover.ts'
 import { levelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -22,13 +22,13 @@ import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import type { Store } from '../storage/store.ts'
 import type { AdminHttp } from './admin-http.ts'
-import type { Closing } from './closing.ts'
+import type { CleanupStack } from './closing.ts'
 import { OptionsError } from './options.ts'
-import { untilDone } from './registering.ts'
-import { METADATA_LOG_CONFIG, type NodeReplication, waitsForMajority } from './replication.ts'
+import { retryControllerCommand } from './registering.ts'
+import { METADATA_LOG_CONFIG, type NodeReplication, majorityWaitReason } from './replication.ts'
 
 /** Late-bound references for components that are created before the components they use. */
-export interface Known {
+export interface LateBoundParts {
   metadata?: MetadataView
   http?: AdminHttp
   /** Resolves once the broker's partitions are open. */
@@ -43,15 +43,15 @@ export async function openMetadata(
     readonly store: Store
     readonly metrics: Metrics
     readonly staticConfigs: ConfigTexts
-    readonly levels: LevelRange
-    readonly closing: Closing
+    readonly levels: FeatureLevelRange
+    readonly closing: CleanupStack
     readonly http: AdminHttp
   },
-  known: Known,
+  known: LateBoundParts,
 ) {
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster, unlessRemoved } = parts
-  http.waitsForNodes(() => waitsForMajority(node.cluster))
+  http.waitsForNodes(() => majorityWaitReason(node.cluster))
   const host = new RaftLogHost({ node, host: env.host, metrics })
   closing.add('logs', () => host.close())
   const log = await host.open({
@@ -67,7 +67,7 @@ export async function openMetadata(
     metadata: () => known.metadata,
     checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
   })
-  await http.offer(losses)
+  await http.serveLossApi(losses)
   const controller = await unlessRemoved(
     Controller.open({
       log,
@@ -84,12 +84,12 @@ export async function openMetadata(
   if (isCluster) controller.connect(controllerLink(node))
   closing.add('controller', () => controller.close())
   known.metadata = controller
-  const steps = new VoterSteps({ env, node, controller })
+  const steps = new VoterChangeDriver({ env, node, controller })
   closing.add('voter steps', () => steps.close())
   parts.followMetadata(controller)
   // Startup begins from a metadata snapshot, which may contain topics that this node has already deleted. Catch up first, so that
   // their logs are not recreated (law R7).
-  if (isCluster) await untilDone('to catch up with', env, () => unlessRemoved(controller.catchUp()))
+  if (isCluster) await retryControllerCommand('to catch up with', env, () => unlessRemoved(controller.catchUp()))
   followLevel({ env, nodeId, node, store, controller, closing })
   node.isr.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
   http.notReady(() => 'it is opening its partitions')
@@ -103,14 +103,14 @@ function followLevel(parts: {
   readonly node: MultiRaft
   readonly store: Store
   readonly controller: MetadataView
-  readonly closing: Closing
+  readonly closing: CleanupStack
 }): void {
   const { node, controller, closing } = parts
-  const problem = levelProblem(controller.knownLevels, levelOf(controller.image), 'the cluster')
+  const problem = unsupportedLevelProblem(controller.knownLevels, levelOf(controller.image), 'the cluster')
   if (problem !== undefined) throw new OptionsError(problem)
   const directory = new DirectoryLevel(parts)
   closing.add('level of the directory', () => directory.close())
-  const rise = new LevelRise({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
+  const rise = new FeatureLevelUpgrader({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
   closing.add('level of the cluster', () => rise.close())
   const remover = new MemberRemover(parts)
   closing.add('removal of members', () => remover.close())

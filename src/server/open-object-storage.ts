@@ -13,7 +13,7 @@ export async function openObjectStorage(
   const { config, env, metrics } = parts
   const counts = new ObjectStoreMetrics(metrics)
   if (config['chronik.object.store'] === '') {
-    parts.closing.add('looking for an object store', tellOnceMissed(parts))
+    parts.closing.add('looking for an object store', reportMissingStore(parts))
     return undefined
   }
   const [opening, upkeep, storage] = await Promise.all([
@@ -33,7 +33,7 @@ export async function openObjectStorage(
 }
 
 /** Logs once if the cluster has tiered data. This node then uploads nothing, keeps all data on disk, and cannot read tiered records. */
-function tellOnceMissed({ controller, env }: Pick<ObjectStorageOptions, 'controller' | 'env'>): () => void {
+function reportMissingStore({ controller, env }: Pick<ObjectStorageOptions, 'controller' | 'env'>): () => void {
   let isTold = false
   const tell = (): void => {
     if (isTold || controller.image.tiers.size === 0) return

@@ -12,7 +12,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import type { Closing } from './closing.ts'
+import type { CleanupStack } from './closing.ts'
 
 export function openScaling(parts: {
   readonly env: Env
@@ -24,7 +24,7 @@ export function openScaling(parts: {
   /** The metadata log. */
   readonly log: ReplicatedLog
   readonly metrics: Metrics
-  readonly closing: Closing
+  readonly closing: CleanupStack
 }): ScalingAdmin {
   const { env, nodeId, dataDir, node, host, controller, log, metrics, closing } = parts
   const { cluster } = node

@@ -1,6 +1,6 @@
 // The options of a node. The CLI and embedding programs use the same options and the same validation.
 
-import type { LevelRange } from '../base/format-level.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { hostPort } from '../base/hosts.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
@@ -11,7 +11,7 @@ import type { GroupObserver } from '../replication/observer.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
 import type { StoreOptions } from '../storage/options.ts'
-import type { TieringBounds } from '../tiering/tier-pace.ts'
+import type { TieringOverrides } from '../tiering/tier-pace.ts'
 import { type ClusterOptions, clusterProblem } from './cluster-options.ts'
 import { securityProblem } from './security-problems.ts'
 import type { ShardContext } from './shard.ts'
@@ -70,9 +70,9 @@ export interface ChronikOptions {
   /** Storage limits that have no config. Tests make them small enough to reach each one. */
   readonly storage?: Partial<Omit<StoreOptions, 'directory'>>
   /** Tiered storage limits that have no config. */
-  readonly tiering?: TieringBounds
+  readonly tiering?: TieringOverrides
   /** Overrides the feature levels that the node supports, for tests of mixed-version clusters. */
-  readonly levels?: LevelRange
+  readonly levels?: FeatureLevelRange
   /** Replaces the authorizer that the configs specify. For tests. */
   readonly authorizer?: Authorizer
   /** Observes the node's internals. For tests. */

@@ -7,22 +7,22 @@ import type { Env } from '../env/env.ts'
 import { InnerNetwork } from '../env/inner-network.ts'
 import type { Connection } from '../env/network.ts'
 
-export interface OwnClients {
+export interface InternalConnector {
   /** Fails with NetError. Its code is NOT_TAKEN if the other node's build does not support such connections. */
   connect(to: NodeId, timeoutMs: number): Promise<Connection>
 }
 
 const HERE = { host: 'this-node', port: 1 }
 
-export async function ownClients(parts: {
+export async function openInternalConnector(parts: {
   readonly env: Pick<Env, 'timers'>
   readonly nodeId: NodeId
   readonly cluster: ClusterNode
   readonly broker: Broker
-}): Promise<OwnClients> {
+}): Promise<InternalConnector> {
   const { env, nodeId, cluster, broker } = parts
   const inner = new InnerNetwork(env.timers)
   await inner.listen(HERE, (connection) => broker.acceptNode(nodeId, connection))
-  cluster.takeClients((from, connection) => broker.acceptNode(from, connection))
+  cluster.setClientHandler((from, connection) => broker.acceptNode(from, connection))
   return { connect: (to, timeoutMs) => (to === nodeId ? inner.connect(HERE) : cluster.connectClient(to, timeoutMs)) }
 }

@@ -10,7 +10,7 @@ import { NodeNetwork } from '../env/node/node-network.ts'
 import { freePorts } from '../env/node/testing/free-ports.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { Chronik } from './chronik.ts'
-import { onceNamed } from './own-names.ts'
+import { listenWhenResolvable } from './own-names.ts'
 
 function waiting(host: string, codes: readonly string[]) {
   const timers = new FakeClock()
@@ -24,7 +24,7 @@ function waiting(host: string, codes: readonly string[]) {
     return 'it listens'
   }
   const world = { clock: timers, timers, log }
-  const done = onceNamed(world, { host, port: 1 }, listen, (reason) => said.push(reason))
+  const done = listenWhenResolvable(world, { host, port: 1 }, listen, (reason) => said.push(reason))
   return { timers, said, done, tries: () => tries }
 }
 

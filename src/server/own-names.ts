@@ -1,7 +1,7 @@
 // Waits for the node's own host name before listening on it. A cluster member may start before its name resolves to it, because an
 // orchestrator updates DNS only once the node runs.
 
-import { hostPort, isAddress } from '../base/hosts.ts'
+import { hostPort, isIpAddress } from '../base/hosts.ts'
 import type { Env } from '../env/env.ts'
 import { type NetAddress, NetError, type Network } from '../env/network.ts'
 import { retry, type RetryLoop } from '../env/retry.ts'
@@ -14,7 +14,7 @@ const RETRY_MS = 200
 
 /** Returns a reason to wait if a DNS update may fix the error. A wrong IP address is permanent. */
 function reasonToWait(error: unknown, { host }: NetAddress): string | undefined {
-  if (!(error instanceof NetError) || isAddress(host)) return undefined
+  if (!(error instanceof NetError) || isIpAddress(host)) return undefined
   if (error.code === 'ENOTFOUND') return `its own host name ${host} does not resolve`
   if (error.code === 'EAI_AGAIN') return `no DNS server responds for its own host name ${host}`
   if (error.code === 'EADDRNOTAVAIL') return `its own host name ${host} resolves to another machine`
@@ -25,7 +25,7 @@ function reasonToWait(error: unknown, { host }: NetAddress): string | undefined 
  * Retries `listen` for up to a minute until the host name resolves to this machine, then fails with its error. Reports each reason to
  * `onWaiting`.
  */
-export async function onceNamed<T>(
+export async function listenWhenResolvable<T>(
   env: World,
   address: NetAddress,
   listen: () => Promise<T>,
@@ -50,13 +50,16 @@ export async function onceNamed<T>(
   return listening
 }
 
-/** For a cluster member, wraps `listen` with `onceNamed`. A standalone node does not wait, because its name is more likely mistyped. */
-export function ownNetwork(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
+/**
+ * For a cluster member, wraps `listen` with `listenWhenResolvable`. A standalone node does not wait, because its name is more likely
+ * mistyped.
+ */
+export function dnsWaitingNetwork(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
   const { network } = env
   if (!isMember) return network
   return {
     connect: (address, options) => network.connect(address, options),
     listen: (address, onConnection, options) =>
-      onceNamed(env, address, () => network.listen(address, onConnection, options), onWaiting),
+      listenWhenResolvable(env, address, () => network.listen(address, onConnection, options), onWaiting),
   }
 }

@@ -2,24 +2,24 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import type { LevelRange } from '../base/format-level.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MemberFile } from '../peers/membership/member-file.ts'
 import { internalTopicSpec } from '../controller/internal-topics.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { decodeDescriptor } from '../replication/group/descriptor.ts'
-import { damageRefusal } from '../replication/loss/suspect-replicas.ts'
+import { whyJournalDamageIsFatal } from '../replication/loss/suspect-replicas.ts'
 import { openStore } from '../storage/open-store.ts'
 import { STORE_DEFAULTS } from '../storage/options.ts'
 import type { LogPriority, Store } from '../storage/store.ts'
-import { otherNode } from './members/node-identity.ts'
+import { wrongOwnerError } from './members/node-identity.ts'
 import type { ChronikOptions } from './options.ts'
 
 export function openStorage(
   options: ChronikOptions,
   parts: {
-    readonly levels: LevelRange
+    readonly levels: FeatureLevelRange
     readonly env: Env
     readonly dataDir: string
     readonly config: BrokerConfigs
@@ -39,7 +39,7 @@ export function openStorage(
     priorityOf,
     tailCacheBytes: options.storage?.tailCacheBytes ?? config['chronik.tail.cache.bytes'],
     maxOpenFiles: config['chronik.open.files.max'],
-    onJournalDamage: (damage) => damageRefusal(damage, nodes),
+    onJournalDamage: (damage) => whyJournalDamageIsFatal(damage, nodes),
   })
 }
 
@@ -55,7 +55,7 @@ function priorityOf(folder: string): LogPriority {
 /** Checks the directory's owner before anything is written. Using another node's data would make two nodes vote as one. */
 export function checkNodeId(store: Store, nodeId: NodeId, dataDir: string): void {
   const owner = ownerOf(store)
-  if (owner !== undefined && owner !== nodeId) throw otherNode(dataDir, owner, nodeId)
+  if (owner !== undefined && owner !== nodeId) throw wrongOwnerError(dataDir, owner, nodeId)
 }
 
 /** Returns undefined if the directory does not record an owner. */

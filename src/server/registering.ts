@@ -1,7 +1,7 @@
 // Registers this node with the controller, with its addresses for clients, operators and other nodes.
 
 import type { NodeId } from '../base/brand.ts'
-import { hostPort, isWildcard } from '../base/hosts.ts'
+import { hostPort, isWildcardAddress } from '../base/hosts.ts'
 import type { BoundListener } from '../broker/broker.ts'
 import type { CommandResult } from '../controller/commands.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -34,7 +34,7 @@ function httpAddress(
 ): string | null {
   if (http === undefined) return null
   const own = cluster?.advertisedRaft?.host ?? first?.advertisedHost
-  return hostPort(isWildcard(http.host) ? { host: own ?? http.host, port: http.port } : http)
+  return hostPort(isWildcardAddress(http.host) ? { host: own ?? http.host, port: http.port } : http)
 }
 
 export function advertise(listeners: readonly ListenerOptions[], bound: readonly BoundListener[]): NodeListener[] {
@@ -52,7 +52,7 @@ export function advertise(listeners: readonly ListenerOptions[], bound: readonly
 }
 
 /** Retries until the registration is committed. Until then, clients cannot learn this node's address. */
-export async function register(
+export async function registerNode(
   controller: MetadataView,
   env: Env,
   node: {
@@ -80,10 +80,10 @@ export async function register(
       securityProtocol,
     })),
   }
-  await untilDone('to register with', env, () => unlessRemoved(controller.registerBroker(registration)))
+  await retryControllerCommand('to register with', env, () => unlessRemoved(controller.registerBroker(registration)))
   if (machine === controller.image.members.get(nodeId)?.machine) return
   const change = { kind: 'setMachine', nodeId, machine } as const
-  await untilDone('to record its machine with', env, () => unlessRemoved(controller.changeMember(change)))
+  await retryControllerCommand('to record its machine with', env, () => unlessRemoved(controller.changeMember(change)))
 }
 
 /** Includes a full controller disk, because space may be freed, possibly with this node's help. */
@@ -94,7 +94,11 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
 ])
 
 /** Retries a controller command until it succeeds. Throws on a non-retriable error. */
-export async function untilDone(why: string, env: Env, command: () => Promise<CommandResult>): Promise<void> {
+export async function retryControllerCommand(
+  why: string,
+  env: Env,
+  command: () => Promise<CommandResult>,
+): Promise<void> {
   for (;;) {
     const { errorCode, errorMessage } = await command()
     if (errorCode === ErrorCode.NONE) return

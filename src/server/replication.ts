@@ -1,7 +1,7 @@
 // Opens replication, either standalone or with a Raft listener as a cluster member. A founder first helps to form the cluster if necessary.
 
 import type { NodeId } from '../base/brand.ts'
-import type { LevelRange } from '../base/format-level.ts'
+import type { FeatureLevelRange } from '../base/format-level.ts'
 import { hostPort } from '../base/hosts.ts'
 import type { Voter } from '../base/voter.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
@@ -15,9 +15,9 @@ import { LossAcceptance } from '../replication/loss/loss-acceptance.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
 import type { GroupObserver } from '../replication/observer.ts'
-import { isWhole } from '../replication/loss/suspect-replicas.ts'
+import { isStoreIntact } from '../replication/loss/suspect-replicas.ts'
 import type { Store } from '../storage/store.ts'
-import { ListExchange } from '../peers/membership/list-exchange.ts'
+import { MemberListExchange } from '../peers/membership/list-exchange.ts'
 import type { MemberFile } from '../peers/membership/member-file.ts'
 import { isSameAddress, memberOf } from '../peers/membership/member-list.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
@@ -29,7 +29,7 @@ import { ClusterGuard } from './members/cluster-guard.ts'
 import { followMembers } from './members/follow-members.ts'
 import { NodeRemovedError } from './members/node-identity.ts'
 import { removalWatch, type UnlessRemoved } from './members/removal-watch.ts'
-import type { Closing } from './closing.ts'
+import type { CleanupStack } from './closing.ts'
 import { OptionsError } from './options.ts'
 
 export interface NodeReplication {
@@ -62,8 +62,8 @@ export interface ReplicationOptions {
   readonly encryption: Encryption
   readonly newClusterId: () => string
   readonly observer: GroupObserver | undefined
-  readonly levels: LevelRange
-  readonly closing: Closing
+  readonly levels: FeatureLevelRange
+  readonly closing: CleanupStack
   /** Receives a function that describes what the node is currently waiting for. */
   readonly onWaiting: (reason: () => string) => void
 }
@@ -83,7 +83,7 @@ export function openReplication(options: ReplicationOptions): Promise<NodeReplic
 
 function openAlone(options: ReplicationOptions): NodeReplication {
   const { env, nodeId, store, dataDir, file, closing } = options
-  const node = MultiRaft.alone({
+  const node = MultiRaft.standalone({
     env,
     nodeId,
     store,
@@ -144,7 +144,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   const seeds = otherSeeds(cluster, self)
   const guard = new ClusterGuard({ ...options, membership, configured: [...seeds, ...peers] })
   const admission = new Admission({ membership, store, isUp: (peer) => node.cluster.isUp(peer) })
-  const exchange = new ListExchange({
+  const exchange = new MemberListExchange({
     env,
     cluster: node.cluster,
     membership,
@@ -224,7 +224,7 @@ function newFormation(
     self: { nodeId, directoryId: store.directoryId, presentId: store.presentId },
     delay,
     lostDirectory: options.cluster?.lostDirectory,
-    isWhole: () => isWhole(store),
+    isWhole: () => isStoreIntact(store),
     onReplaced: (by) =>
       env.host.fatal(
         `${dataDir} was declared lost and replaced by another directory (${by}): it must not be used again`,
@@ -246,13 +246,13 @@ function waitsForFormation({ missing, waitsFor }: Formation, cluster: ClusterNod
   }
   return missing.length === 0
     ? 'its cluster is being formed'
-    : `the cluster is not formed yet; it is waiting for ${cluster.named(missing)}`
+    : `the cluster is not formed yet; it is waiting for ${cluster.describeNodes(missing)}`
 }
 
 /** Describes the wait for a controller. Lists all unreachable peers, even if only some of them are needed. */
-export function waitsForMajority(cluster: ClusterNode): string {
-  const missing = cluster.peers.filter((peer) => cluster.troubleWith(peer) !== undefined)
-  const which = missing.length === 0 ? '' : `; it cannot reach ${cluster.named(missing)}`
+export function majorityWaitReason(cluster: ClusterNode): string {
+  const missing = cluster.peers.filter((peer) => cluster.connectionProblemOf(peer) !== undefined)
+  const which = missing.length === 0 ? '' : `; it cannot reach ${cluster.describeNodes(missing)}`
   return `it is waiting for a controller, which requires a majority of the nodes${which}`
 }
 

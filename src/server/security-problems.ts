@@ -1,11 +1,16 @@
 // Detects security configs that would have no effect on this node's listeners. Each fails startup, because the operator relies on it.
 
-import { encryptionConfigs, STORE_LOCATIONS } from '../base/config/encryption-configs.ts'
-import { listenerConfigName, ownListenerConfigText } from '../base/config/listener-configs.ts'
-import { JWKS_ACCESS } from '../base/config/login-configs.ts'
+import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/encryption-configs.ts'
+import { parseListenerConfigName, ownListenerConfigText } from '../base/config/listener-configs.ts'
+import { JWKS_ACCESS_CONFIGS } from '../base/config/login-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { withoutSecrets } from '../base/redaction.ts'
-import { asksForLogin, encrypts, promisesSecurity, type SecurityProtocol } from '../security/security-protocol.ts'
+import {
+  protocolUsesSasl,
+  protocolUsesTls,
+  listenerNameImpliesSecurity,
+  type SecurityProtocol,
+} from '../security/security-protocol.ts'
 
 interface Listener {
   readonly name: string
@@ -15,14 +20,16 @@ interface Listener {
 /** The HTTP port is configured like a listener of this name. */
 const HTTP = 'http'
 const CLIENT_AUTH = 'ssl.client.auth'
-const PATHS = [...STORE_LOCATIONS, JWKS_ACCESS.tokenFile, JWKS_ACCESS.caFile]
+const PATHS = [...TLS_FILE_CONFIGS, JWKS_ACCESS_CONFIGS.tokenFile, JWKS_ACCESS_CONFIGS.caFile]
 
 /** Whether the value of this security config, also in its per-listener forms, is the path of a file. */
 export const isSecurityPath = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
 /** Returns what is wrong and how to fix it, or undefined if the configs are valid. */
 export function securityProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
-  const open = listeners.find(({ name, securityProtocol }) => securityProtocol === undefined && promisesSecurity(name))
+  const open = listeners.find(
+    ({ name, securityProtocol }) => securityProtocol === undefined && listenerNameImpliesSecurity(name),
+  )
   if (open !== undefined) {
     return `listener ${open.name}: set its securityProtocol; without one it would accept unauthenticated PLAINTEXT connections`
   }
@@ -40,10 +47,10 @@ function pathProblem(config: string, text: string): string | undefined {
 }
 
 function perListenerProblem(listeners: readonly Listener[], name: string, text: string): string | undefined {
-  const parsed = listenerConfigName(name)
+  const parsed = parseListenerConfigName(name)
   if (parsed === undefined) return undefined
   const { config } = parsed
-  const isTls = Object.hasOwn(encryptionConfigs, config)
+  const isTls = Object.hasOwn(tlsConfigs, config)
   const listener = listeners.find((one) => one.name.toLowerCase() === parsed.listener)
   if (listener === undefined && parsed.listener === HTTP) {
     if (!isTls) return 'the HTTP port does not use SASL; remove the setting'
@@ -57,7 +64,7 @@ function perListenerProblem(listeners: readonly Listener[], name: string, text: 
     return `there is no listener ${parsed.listener}; in lower case, the listeners are ${names.join(', ')}`
   }
   const protocol = listener.securityProtocol ?? 'PLAINTEXT'
-  if (isTls ? encrypts(protocol) : asksForLogin(protocol)) return undefined
+  if (isTls ? protocolUsesTls(protocol) : protocolUsesSasl(protocol)) return undefined
   // These values enforce nothing, so they are harmless.
   if (text === '' || (config === CLIENT_AUTH && text === 'none')) return undefined
   const wanted = isTls && protocol === 'PLAINTEXT' ? 'SSL' : 'SASL_SSL'

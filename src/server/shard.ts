@@ -1,7 +1,7 @@
 // What a node needs from its supervisor when it is one of several shards of a machine (decision 0051).
 
 import type { Readiness } from '../admin/cluster-admin.ts'
-import type { ReadyWhen } from '../admin/health.ts'
+import type { ReadinessCriteria } from '../admin/health.ts'
 import type { ShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 
@@ -18,7 +18,7 @@ export interface MachineStop {
 
 export interface ShardContext extends MachineStop, ShardMetrics {
   readonly count: number
-  /** Called as a start begins, and again if the node's identity changes. `nodeId` is undefined while it joins. */
+  /** Called as a start begins, and again if the node's identity changes. `nodeIdType` is undefined while it joins. */
   onOpening(node: { readonly nodeId: number | undefined; readonly metrics: Metrics }): void
-  readinessOfOthers(when?: ReadyWhen): Readiness
+  readinessOfOthers(when?: ReadinessCriteria): Readiness
 }

@@ -55,7 +55,7 @@ export const SHARE_PARTITION_RPC = defineRpc({
 type CallRequest = RpcRequestOf<typeof SHARE_PARTITION_RPC>
 type Described = CallRequest['describes'][number]
 type CallResponse = RpcResponseOf<typeof SHARE_PARTITION_RPC>
-export type LeaderFigures = CallResponse['described'][number]
+export type ShareLeaderStats = CallResponse['described'][number]
 
 /** The share partitions of this node. */
 interface LedSharePartitions {
@@ -65,10 +65,10 @@ interface LedSharePartitions {
 }
 
 const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }
-const UNKNOWN: LeaderFigures = { logStartOffset: -1, endOffset: -1, skipped: 0, inFlight: -1, deadLetterError: null }
+const UNKNOWN: ShareLeaderStats = { logStartOffset: -1, endOffset: -1, skipped: 0, inFlight: -1, deadLetterError: null }
 const NO_LEADER: ShareOutcome = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
-export class ShareLeaderCalls {
+export class ShareLeaderRpc {
   readonly #cluster: ShareCluster
   readonly #partitions: () => LedSharePartitions
 
@@ -85,7 +85,7 @@ export class ShareLeaderCalls {
   }
 
   /** Returns the leaders' statistics in the order of `ids`, with -1 where no leader responds. */
-  async describe(ids: readonly Described[]): Promise<LeaderFigures[]> {
+  async describe(ids: readonly Described[]): Promise<ShareLeaderStats[]> {
     const figures = ids.map(() => UNKNOWN)
     const byLeader = Map.groupBy(ids.keys(), (i) => this.#cluster.leaderOf(ids[i]!))
     const asked = Array.from(byLeader, async ([leader, positions]) => {
@@ -123,7 +123,7 @@ export class ShareLeaderCalls {
     return { appended: await Promise.all(appended), described: await Promise.all(described) }
   }
 
-  async #describe({ startOffset, ...id }: Described): Promise<LeaderFigures> {
+  async #describe({ startOffset, ...id }: Described): Promise<ShareLeaderStats> {
     const source = this.#cluster.source(id)
     if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE) return UNKNOWN
     const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']

@@ -86,7 +86,7 @@ export interface ShareCluster {
   /** `__share_group_state`; undefined until it is created. */
   stateTopic(): ShareTopic | undefined
   /** The partition of `__share_group_state` for a key, by Kafka's hash. */
-  shardOf(key: string, partitionCount: number): number
+  statePartitionOf(key: string, partitionCount: number): number
   createStateTopic(): Promise<ShareOutcome>
   createDeadLetterTopic(name: string): Promise<ShareOutcome>
   /** Resolves with true once this node's metadata has everything that was committed before the call. */

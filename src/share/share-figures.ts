@@ -2,12 +2,12 @@
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
-import type { LeaderFigures } from './leader-calls.ts'
+import type { ShareLeaderStats } from './leader-calls.ts'
 import type { DeliveryTotals } from './state/share-state.ts'
-import type { ReportedState } from './state/state-commands.ts'
+import type { ShareStateReport } from './state/state-commands.ts'
 
 /** Counts are in offsets, minus known markers. They are -1 if the start offset is not chosen yet or the leader did not respond. */
-export interface SharePartitionFigures extends ShareTopicPartition, DeliveryTotals {
+export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals {
   readonly topic: string
   /** Clamped to the log start offset, because the stored start offset follows it only while the group has consumers. */
   readonly startOffset: number
@@ -25,16 +25,16 @@ export interface SharePartitionFigures extends ShareTopicPartition, DeliveryTota
   readonly deadLetterError: string | null
 }
 
-export interface ShareGroupFigures {
+export interface ShareGroupStats {
   /** An error from a share coordinator. If there is one, `partitions` is empty. */
   readonly errorCode: ErrorCode
   /** The partitions that the group has state for, sorted by topic name and partition. */
-  readonly partitions: readonly SharePartitionFigures[]
+  readonly partitions: readonly SharePartitionStats[]
 }
 
 export function shareLag(
-  { startOffset, deliveryCompleteCount }: Pick<ReportedState, 'startOffset' | 'deliveryCompleteCount'>,
-  { logStartOffset, endOffset, skipped }: Pick<LeaderFigures, 'logStartOffset' | 'endOffset' | 'skipped'>,
+  { startOffset, deliveryCompleteCount }: Pick<ShareStateReport, 'startOffset' | 'deliveryCompleteCount'>,
+  { logStartOffset, endOffset, skipped }: Pick<ShareLeaderStats, 'logStartOffset' | 'endOffset' | 'skipped'>,
 ): number {
   if (startOffset < 0 || endOffset < 0) return -1
   // Take the maximum, not the sum, because completed offsets may include deleted offsets and markers.
@@ -42,7 +42,11 @@ export function shareLag(
   return Math.max(0, endOffset - startOffset - doneCount)
 }
 
-export function shareFiguresOf(topic: string, state: ReportedState, leader: LeaderFigures): SharePartitionFigures {
+export function sharePartitionStatsOf(
+  topic: string,
+  state: ShareStateReport,
+  leader: ShareLeaderStats,
+): SharePartitionStats {
   const { topicId, partition, leaderEpoch, archivingCount, totals } = state
   const startOffset = state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
   const { endOffset, inFlight, deadLetterError } = leader

@@ -9,10 +9,10 @@ import { DeadLetterTopics } from './dead-letters/dead-letter-topics.ts'
 import { ShareReadCache } from './delivery/read-cache.ts'
 import { SharePartitions } from './delivery/share-partitions.ts'
 import type { LongPoll } from './fetch/share-fetch-operation.ts'
-import { ShareRequests } from './fetch/share-requests.ts'
-import { ShareLeaderCalls } from './leader-calls.ts'
+import { ShareRequestHandler } from './fetch/share-requests.ts'
+import { ShareLeaderRpc } from './leader-calls.ts'
 import type { ShareCluster } from './ports.ts'
-import { shareFiguresOf, type ShareGroupFigures } from './share-figures.ts'
+import { sharePartitionStatsOf, type ShareGroupStats } from './share-figures.ts'
 import {
   declareAcknowledgementMetric,
   declareShareMetrics,
@@ -31,14 +31,14 @@ export interface ShareOptions {
   readonly metrics: Metrics | undefined
 }
 
-export class Share {
-  readonly requests: ShareRequests
+export class ShareManager {
+  readonly requests: ShareRequestHandler
   /** The group coordinator's interface to share state. */
   readonly state: ShareStateAdmin
   readonly coordinator: ShareCoordinator
   readonly #cluster: ShareCluster
   readonly #client: ShareStateClient
-  readonly #leaders: ShareLeaderCalls
+  readonly #leaders: ShareLeaderRpc
   readonly #cache: ShareReadCache
   readonly #partitions: SharePartitions
 
@@ -47,11 +47,11 @@ export class Share {
     this.coordinator = new ShareCoordinator(env, cluster, (ids) => this.#leaders.resumeDeadLetters(ids))
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
     this.state = new ShareStateAdmin(cluster, this.#client)
-    this.#leaders = new ShareLeaderCalls(cluster, () => this.#partitions)
+    this.#leaders = new ShareLeaderRpc(cluster, () => this.#partitions)
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
     const deadLetters = new DeadLetterTopics(env, cluster, this.#leaders)
     this.#partitions = new SharePartitions({ env, cluster, client: this.#client, cache: this.#cache, deadLetters })
-    this.requests = new ShareRequests({
+    this.requests = new ShareRequestHandler({
       env,
       cluster,
       longPoll,
@@ -62,14 +62,14 @@ export class Share {
   }
 
   /** Returns statistics for the given partitions, or for all of the group's. Works from any node. */
-  async describe(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<ShareGroupFigures> {
+  async describe(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<ShareGroupStats> {
     const { errorCode, states } = await this.state.list(groupId, partitions)
     const leaders = await this.#leaders.describe(
       states.map(({ topicId, partition, startOffset }) => ({ groupId, topicId, partition, startOffset })),
     )
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)
-      return topic === undefined ? [] : [shareFiguresOf(topic.name, state, leaders[i]!)]
+      return topic === undefined ? [] : [sharePartitionStatsOf(topic.name, state, leaders[i]!)]
     })
     figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
     return { errorCode, partitions: figures }

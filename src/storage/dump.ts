@@ -27,8 +27,8 @@ import {
 } from '../records/batch-header.ts'
 import { markerAt } from '../records/markers.ts'
 import { decodeCheckpoint } from './journal/checkpoint.ts'
-import { decodeSlotHead, FRAME_MAGIC, SLOT_HEAD_BYTES } from './journal/journal-frame.ts'
-import { readFrameAt, type ReadRecord } from './journal/journal-reader.ts'
+import { decodeSlotHeader, FRAME_MAGIC, SLOT_HEADER_BYTES } from './journal/journal-frame.ts'
+import { readFrameAt, type ReplayedRecord } from './journal/journal-reader.ts'
 import type { LogState } from './journal/log-state.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './indexes/segment-index.ts'
 import type { StoredHardState } from './store.ts'
@@ -95,7 +95,7 @@ export function* dumpTimeIndex(bytes: Uint8Array, baseOffset: number): Generator
 
 /** Dumps the header, then every intact frame in the file with its records. Frames from an earlier use of the file are marked stale. */
 export function* dumpJournalFile(bytes: Uint8Array): Generator<string> {
-  const head = decodeSlotHead(bytes)
+  const head = decodeSlotHeader(bytes)
   if (head === undefined) {
     yield 'no head: a file that was not used yet, or a torn head'
     return
@@ -108,7 +108,7 @@ export function* dumpJournalFile(bytes: Uint8Array): Generator<string> {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const magic = Buffer.alloc(4)
   magic.writeUInt32BE(FRAME_MAGIC)
-  let at = SLOT_HEAD_BYTES
+  let at = SLOT_HEADER_BYTES
   let expected: number | undefined = firstLsn
   while (at >= 0 && at < bytes.length) {
     const found = readFrameAt(bytes, at, sequence)
@@ -158,7 +158,7 @@ function* dumpLog(log: LogState): Generator<string> {
   }
 }
 
-function recordLine({ record, place }: ReadRecord): string {
+function recordLine({ record, place }: ReplayedRecord): string {
   const log = `log ${record.incarnation}`
   switch (record.type) {
     case 'create':

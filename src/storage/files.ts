@@ -3,7 +3,7 @@
 import { DiskError, type Disk } from '../env/disk.ts'
 
 /** Returns undefined if the file does not exist. */
-export async function readFileIfThere(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+export async function readFileIfExists(disk: Disk, path: string): Promise<Uint8Array | undefined> {
   try {
     return await readWholeFile(disk, path)
   } catch (error) {
@@ -27,7 +27,7 @@ export async function readWholeFile(disk: Disk, path: string): Promise<Uint8Arra
  * Replaces `directory/name` atomically; durable when it returns. A crash leaves the old or the new content, and perhaps a
  * temporary file, which the next call overwrites.
  */
-export async function writeFileWhole(
+export async function writeFileAtomically(
   disk: Disk,
   directory: string,
   name: string,
@@ -64,7 +64,7 @@ export async function openTruncated(disk: Disk, path: string): Promise<Awaited<R
   }
 }
 
-export async function unlinkIfThere(disk: Disk, path: string): Promise<void> {
+export async function unlinkIfExists(disk: Disk, path: string): Promise<void> {
   try {
     await disk.unlink(path)
   } catch (error) {

@@ -7,7 +7,7 @@ import { MAGIC_AT } from '../records/batch-header.ts'
 import { checkedSummary } from './segments/batch-scan.ts'
 import { FormatError } from './byte-io.ts'
 import { decodeCheckpoint, encodeCheckpoint } from './journal/checkpoint.ts'
-import { decodeFrameHead, encodeFrameHead } from './journal/journal-frame.ts'
+import { decodeJournalFrameHeader, encodeJournalFrameHeader } from './journal/journal-frame.ts'
 import { NodeState } from './journal/node-state.ts'
 import { decodeSnapshot, encodeSnapshot } from './log/snapshots.ts'
 import { StoreError } from './store.ts'
@@ -132,8 +132,8 @@ test('a batch with the wrong magic byte is rejected, although its CRC does not c
 
 test('a frame whose LSN is not a safe integer is rejected', () => {
   const frame = { dataBytes: 0, records: 0, generation: GENERATION, lsn: 7, previousCrc: 0 }
-  const { bytes } = encodeFrameHead(frame, new Uint8Array())
-  assert.equal(decodeFrameHead(bytes, 0)?.lsn, 7)
-  assert.equal(decodeFrameHead(changed(bytes, 24, 0x7f), 0), undefined)
-  assert.equal(decodeFrameHead(changed(bytes, 0, 0), 0), undefined)
+  const { bytes } = encodeJournalFrameHeader(frame, new Uint8Array())
+  assert.equal(decodeJournalFrameHeader(bytes, 0)?.lsn, 7)
+  assert.equal(decodeJournalFrameHeader(changed(bytes, 24, 0x7f), 0), undefined)
+  assert.equal(decodeJournalFrameHeader(changed(bytes, 0, 0), 0), undefined)
 })

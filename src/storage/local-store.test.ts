@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCheckpoint } from './journal/checkpoint.ts'
 import { readWholeFile } from './files.ts'
-import { append, create, DIRECTORY, found, World } from './testing/world.ts'
+import { append, create, DIRECTORY, existingLog, StoreTestMachine } from './testing/world.ts'
 
 const IDENTITY = `${DIRECTORY}/chronik.json`
 
 test('a clean stop leaves everything in segments, including the last accepted appends', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   for (let i = 0; i < 3; i++) append(log)
@@ -24,7 +24,7 @@ test('a clean stop leaves everything in segments, including the last accepted ap
 
 test('nothing is written once the store has closed, however many logs were being written back', async () => {
   for (const seed of [1, 2, 3, 4]) {
-    const world = new World(seed)
+    const world = new StoreTestMachine(seed)
     const roomy = { journalFirstFileBytes: 1 << 20, dirtyBytesMax: 1 << 20, writebackBytes: 1 }
     const store = await world.open({ ...roomy, journalBytesMax: 1 << 22 })
     for (let i = 0; i < 800; i++) append(create(store, `log-${i}`))
@@ -49,7 +49,7 @@ test('nothing is written once the store has closed, however many logs were being
 })
 
 test('a clean stop on a slow disk ends soon, and loses nothing', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const options = { journalBytesMax: 1 << 20, idleWritebackMs: 1_000_000 }
   const store = await world.open(options)
   const written = new Map<string, Uint8Array>()
@@ -64,12 +64,12 @@ test('a clean stop on a slow disk ends soon, and loses nothing', async () => {
   world.host.powerCut('lose')
   const again = await world.open(options)
   for (const [id, bytes] of written) {
-    assert.deepEqual(await world.read(found(again, id)), Buffer.from(bytes))
+    assert.deepEqual(await world.read(existingLog(again, id)), Buffer.from(bytes))
   }
 })
 
 test('a stop that cannot write its checkpoint ends the process instead of appearing clean', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   append(create(store))
   await world.do(store.flush())
@@ -80,7 +80,7 @@ test('a stop that cannot write its checkpoint ends the process instead of appear
 })
 
 test('a failed background checkpoint ends the process', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const sizes = { journalFileBytes: 4096, journalFirstFileBytes: 4096, journalBytesMax: 16_384 }
   const store = await world.open(sizes)
   const log = create(store)
@@ -94,7 +94,7 @@ test('a failed background checkpoint ends the process', async () => {
 })
 
 test('a directory that has lost its identity file is rejected every time, and never written to', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   append(create(await world.open()))
   world.host.kill()
   await world.do(world.disk.unlink(IDENTITY))
@@ -113,7 +113,7 @@ test('a directory that has lost its identity file is rejected every time, and ne
 
 test('a failed frame write or fsync ends the process, and the frame is never reported as durable', async () => {
   for (const operation of ['write', 'sync'] as const) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const store = await world.open()
     const log = create(store)
     await world.do(store.flush())

@@ -3,11 +3,11 @@
 import { assert } from '../base/assert.ts'
 import { Level } from '../base/format-level.ts'
 import type { LogId } from '../base/brand.ts'
-import { voterOf } from '../base/directory-id.ts'
+import { originalDirectoryId } from '../base/directory-id.ts'
 import { Committer } from './journal/committer.ts'
 import { FileCache } from './segments/file-cache.ts'
-import { type Identity, writeIdentity } from './directory/identity.ts'
-import { Flushes } from './journal/flushes.ts'
+import { type DirectoryIdentity, writeIdentity } from './directory/identity.ts'
+import { FlushBatcher } from './journal/flushes.ts'
 import { IndexStore } from './indexes/index-store.ts'
 import { NO_DESCRIPTOR } from './journal/journal-record.ts'
 import type { JournalSlots } from './journal/journal-slots.ts'
@@ -15,22 +15,22 @@ import { JournalWriter } from './journal/journal-writer.ts'
 import { Log } from './log/log.ts'
 import type { LogOwner } from './log/log-owner.ts'
 import { LogFiles } from './segments/log-files.ts'
-import { LogReads } from './log/log-reads.ts'
+import { LogReadPath } from './log/log-reads.ts'
 import { LogState } from './journal/log-state.ts'
-import { Maintenance } from './journal/maintenance.ts'
-import { NextReads } from './cache/next-reads.ts'
+import { JournalMaintenance } from './journal/maintenance.ts'
+import { ReadAheadCache } from './cache/next-reads.ts'
 import type { NodeState } from './journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from './options.ts'
 import type { OpenedDirectory } from './recovery/recovery.ts'
 import type { SegmentDamage } from './recovery/find-damage.ts'
-import { Repairs } from './recovery/repair.ts'
-import { Rewrites } from './segments/rewrites.ts'
+import { SegmentRepairs } from './recovery/repair.ts'
+import { CompactionRewrites } from './segments/rewrites.ts'
 import { SegmentReader } from './segments/segment-reader.ts'
-import { SegmentRolls } from './segments/segment-rolls.ts'
+import { SegmentRollScheduler } from './segments/segment-rolls.ts'
 import { SegmentWriter } from './segments/segment-writer.ts'
 import { SnapshotFiles } from './log/snapshots.ts'
 import { TxnIndexFiles } from './indexes/txnindex-files.ts'
-import { Space } from './directory/space.ts'
+import { DiskSpaceManager } from './directory/space.ts'
 import {
   DESCRIPTOR_BYTES_MAX,
   StoreError,
@@ -42,14 +42,14 @@ import {
   type StoredLog,
   type StoreStats,
 } from './store.ts'
-import type { LevelAge } from './directory/level-age.ts'
+import type { FeatureLevelAge } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { journalMetrics } from './storage-metrics.ts'
-import { beginAsSuspect, endSuspicion } from './recovery/suspicion.ts'
+import { markDirectorySuspect, clearSuspectMarker } from './recovery/suspicion.ts'
 import { LogTail } from './cache/log-tail.ts'
 import { TailCache } from './cache/tail-cache.ts'
 import { stricterTombstone } from './journal/tombstone.ts'
-import { Writebacks } from './cache/writebacks.ts'
+import { WritebackScheduler } from './cache/writebacks.ts'
 
 /** The time limit for writing tails back at shutdown, because each costs an fsync and some disks are slow. The rest stay in the journal. */
 const CLOSE_WRITEBACK_MS_MAX = 400
@@ -58,7 +58,7 @@ export class LocalStore implements Store {
   readonly directoryId: string
   readonly presentId: string
   readonly replacedDirectories: ReplacedDirectories
-  readonly levelAge: LevelAge
+  readonly levelAge: FeatureLevelAge
   readonly generation: number
   #suspect: boolean
   #level: number
@@ -75,15 +75,15 @@ export class LocalStore implements Store {
   readonly #indexes: IndexStore
   readonly #segments: SegmentWriter
   readonly #cache: TailCache
-  readonly #reads: LogReads
+  readonly #reads: LogReadPath
   readonly #logFiles: LogFiles
   readonly #committer: Committer
-  readonly #maintenance: Maintenance
-  readonly #writebacks: Writebacks
-  readonly #space: Space
-  readonly #rolls: SegmentRolls
-  readonly #repairs: Repairs
-  readonly #rewrites: Rewrites
+  readonly #maintenance: JournalMaintenance
+  readonly #writebacks: WritebackScheduler
+  readonly #space: DiskSpaceManager
+  readonly #rolls: SegmentRollScheduler
+  readonly #repairs: SegmentRepairs
+  readonly #rewrites: CompactionRewrites
   readonly #host: LogOwner
   readonly #logs = new Map<LogId, Log>()
   /** The accepted tombstones. Those in `#state` lag behind until they are journaled. */
@@ -92,7 +92,7 @@ export class LocalStore implements Store {
   readonly #dropping = new Set<Log>()
   readonly #snapshots = new Map<StoredLog, SnapshotFiles>()
   #closed = false
-  readonly #flushes = new Flushes(() => [...this.#logs.values(), ...this.#dropping])
+  readonly #flushes = new FlushBatcher(() => [...this.#logs.values(), ...this.#dropping])
 
   constructor(env: StoreEnv, options: StoreOptions, opened: OpenedDirectory) {
     const { recovered } = opened
@@ -101,7 +101,7 @@ export class LocalStore implements Store {
     this.#env = env
     this.#options = options
     this.presentId = opened.identity.directoryId
-    this.directoryId = voterOf(this.presentId)
+    this.directoryId = originalDirectoryId(this.presentId)
     this.#level = opened.identity.level
     this.replacedDirectories = opened.replacedDirectories
     this.levelAge = opened.levelAge
@@ -117,15 +117,15 @@ export class LocalStore implements Store {
     this.#indexes = new IndexStore(disk, this.#files, env.log, options)
     this.#segments = new SegmentWriter(disk, this.#files, this.#logsDirectory)
     this.#cache = new TailCache(options.tailCacheBytes)
-    this.#rewrites = new Rewrites(disk, (bytes) => this.#space.admitRewrite(bytes, 'compaction'))
-    this.#repairs = new Repairs({
+    this.#rewrites = new CompactionRewrites(disk, (bytes) => this.#space.admitRewrite(bytes, 'compaction'))
+    this.#repairs = new SegmentRepairs({
       disk,
       ensureDirectory: (path) => this.#segments.ensureDirectory(path),
       admit: (bytes) => this.#space.admitRewrite(bytes, 'repair'),
     })
     const reader = new SegmentReader(this.#files, this.#indexes)
-    this.#reads = new LogReads(reader, new NextReads(timers, options.readAheadBytesMin))
-    this.#space = new Space({
+    this.#reads = new LogReadPath(reader, new ReadAheadCache(timers, options.readAheadBytesMin))
+    this.#space = new DiskSpaceManager({
       disk,
       timers,
       clock,
@@ -139,7 +139,7 @@ export class LocalStore implements Store {
       onError,
     })
     this.#logFiles = this.#newLogFiles(reader)
-    this.#rolls = new SegmentRolls({
+    this.#rolls = new SegmentRollScheduler({
       clock,
       timers,
       delayMsMin: options.rollDelayMsMin,
@@ -155,8 +155,8 @@ export class LocalStore implements Store {
       logs: () => this.#logs.values(),
       onError,
     }
-    this.#writebacks = new Writebacks({ ...shared, resumeAppends: () => this.#committer.roomChanged() })
-    this.#maintenance = new Maintenance({
+    this.#writebacks = new WritebackScheduler({ ...shared, resumeAppends: () => this.#committer.retryStalled() })
+    this.#maintenance = new JournalMaintenance({
       ...shared,
       disk,
       writer: this.#writer,
@@ -200,7 +200,7 @@ export class LocalStore implements Store {
    */
   async takePlace(presentId: string, known: readonly string[]): Promise<void> {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
-    await beginAsSuspect(this.#env, this.#directory)
+    await markDirectorySuspect(this.#env, this.#directory)
     await this.replacedDirectories.accept([...known, presentId])
     await this.#changeIdentity(() => this.#writeIdentity({ directoryId: presentId, level: this.#level }))
   }
@@ -217,7 +217,7 @@ export class LocalStore implements Store {
     })
   }
 
-  #writeIdentity(identity: Identity): Promise<void> {
+  #writeIdentity(identity: DirectoryIdentity): Promise<void> {
     return writeIdentity(this.#env.disk, this.#directory, identity)
   }
 
@@ -230,7 +230,7 @@ export class LocalStore implements Store {
 
   async trust(): Promise<void> {
     await this.flush()
-    await endSuspicion(this.#env, this.#directory)
+    await clearSuspectMarker(this.#env, this.#directory)
     this.#suspect = false
   }
 
@@ -398,10 +398,10 @@ export class LocalStore implements Store {
         writeDirect: (log, appends) => this.#logFiles.writeDirect(log, appends),
         resolveCut: (log, op) => this.#logFiles.resolveCut(log, op),
         unqueued: (bytes) => this.#space.unqueued(bytes),
-        journalFull: (bytes) => this.#maintenance.ensureRoom(bytes),
+        journalFull: (bytes) => this.#maintenance.ensureSpace(bytes),
         filesMayFollow: (log) => {
           if (log.lifecycle.isDropJournaled) this.#forget(log)
-          this.#logFiles.mayFollow(log, () => this.#otherWrites(log))
+          this.#logFiles.applyDurableChanges(log, () => this.#otherWrites(log))
           this.#repairs.changed(log)
         },
         holdsBackAppends: () => this.#writebacks.holdsBackAppends(),
@@ -469,7 +469,7 @@ export class LocalStore implements Store {
 
   /** Recovers from a full disk: frees journal space and resumes segment writes. Returns false if the journal is still full. */
   async #retryFull(): Promise<boolean> {
-    if (!(await this.#maintenance.tryRoom())) return false
+    if (!(await this.#maintenance.tryFreeSpace())) return false
     for (const log of this.#logs.values()) {
       if (!log.files.isJournalOnly) continue
       log.files.resumeDirectWrites()

@@ -9,7 +9,7 @@ import { summarizeBatches } from '../records/batch-header.ts'
 import { STORE_DEFAULTS } from './options.ts'
 import { StoreError, type StoredLog } from './store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from './testing/batches.ts'
-import { create, position, World } from './testing/world.ts'
+import { create, position, StoreTestMachine } from './testing/world.ts'
 
 /** One batch of `count` records at the log's end; returns its bytes. */
 function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 1000): Uint8Array {
@@ -21,7 +21,7 @@ function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 100
 }
 
 test('flushed appends, small and large, survive a power cut in order', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const sent: Uint8Array[] = []
@@ -36,7 +36,7 @@ test('flushed appends, small and large, survive a power cut in order', async () 
 })
 
 test('a restart keeps the identity and increases the generation', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const first = await world.open()
   world.host.kill()
   const second = await world.open()
@@ -46,7 +46,7 @@ test('a restart keeps the identity and increases the generation', async () => {
 
 test('a truncation and the entries after it survive together or not at all', async () => {
   for (let seed = 0; seed < 40; seed++) {
-    const world = new World(seed)
+    const world = new StoreTestMachine(seed)
     const store = await world.open()
     const log = create(store)
     for (let i = 0; i < 6; i++) append(log, i % 2 === 0 ? 40 : 3000)
@@ -74,7 +74,7 @@ test('a truncation and the entries after it survive together or not at all', asy
 })
 
 test('truncated data never reappears and its replacement survives, even in the same file range', async () => {
-  const world = new World(5)
+  const world = new StoreTestMachine(5)
   const store = await world.open()
   const log = create(store)
   const kept = append(log, 4000)
@@ -99,7 +99,7 @@ test('truncated data never reappears and its replacement survives, even in the s
 })
 
 test('epoch starts at the same offset stay distinct through truncation and recovery (law R1)', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   append(log)
@@ -116,7 +116,7 @@ test('epoch starts at the same offset stay distinct through truncation and recov
 })
 
 test('term and vote are durable once reported, also while appends wait', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   append(log, 10_000)
@@ -129,7 +129,7 @@ test('term and vote are durable once reported, also while appends wait', async (
 })
 
 test('the durable position is reported in order, and stays below a truncation until that is durable', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const seen: string[] = []
@@ -146,7 +146,7 @@ test('the durable position is reported in order, and stays below a truncation un
 })
 
 test('a dropped log does not reappear, and its id can be reused for an empty log', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   append(log, 5000)
@@ -165,7 +165,7 @@ test('a dropped log does not reappear, and its id can be reused for an empty log
 })
 
 test('creating an existing log fails with the error code exists', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   create(store)
   assert.throws(
@@ -175,7 +175,7 @@ test('creating an existing log fails with the error code exists', async () => {
 })
 
 test('reads below the log start and above the end are out of range', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   for (let i = 0; i < 5; i++) append(log)
@@ -187,7 +187,7 @@ test('reads below the log start and above the end are out of range', async () =>
 })
 
 test('a read returns whole batches, at least one, and stops at its limit', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const sizes = [100, 3000, 100, 100]
@@ -202,7 +202,7 @@ test('a read returns whole batches, at least one, and stops at its limit', async
 })
 
 test('timestamps are found in memory and in files, also after a restart', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   for (let i = 0; i < 60; i++) append(log, 900, 1, 1000 + i * 10 - (i % 3) * 25)
@@ -222,7 +222,7 @@ test('timestamps are found in memory and in files, also after a restart', async 
 })
 
 test('segments roll by size, and are deleted below the log start offset', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 4000 })
   for (let i = 0; i < 20; i++) append(log, 900)
@@ -240,7 +240,7 @@ test('segments roll by size, and are deleted below the log start offset', async 
 })
 
 test('a segment that is shorter than recorded damages its log only, and never shortens it', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   for (const id of ['a', 'b']) append(create(store, id), 9000)
   await world.do(store.close())
@@ -264,7 +264,7 @@ test('a segment that is shorter than recorded damages its log only, and never sh
 })
 
 test('a batch that fails its check is reported, and the end stays', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 0 })
   append(create(store), 9000)
   await world.do(store.close())
@@ -283,7 +283,7 @@ test('a batch that fails its check is reported, and the end stays', async () => 
 
 test('a failed sync of the journal, or of a segment, ends the process', async () => {
   for (const path of [/journal$/, /\.log$/]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const store = await world.open()
     const log = create(store)
     await world.do(store.flush())
@@ -296,7 +296,7 @@ test('a failed sync of the journal, or of a segment, ends the process', async ()
 })
 
 test('a frame whose sync failed is written again by recovery, before anything is built on it', async () => {
-  const world = new World(3)
+  const world = new StoreTestMachine(3)
   const store = await world.open()
   const log = create(store)
   await world.do(store.flush())
@@ -315,7 +315,7 @@ test('a frame whose sync failed is written again by recovery, before anything is
 })
 
 test('a second process on the directory is rejected with a clear error', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   await world.open()
   await assert.rejects(
     world.open(),
@@ -324,7 +324,7 @@ test('a second process on the directory is rejected with a clear error', async (
 })
 
 test('a snapshot is returned only while the log contains its position', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   for (let i = 0; i < 4; i++) append(log)
@@ -344,7 +344,7 @@ test('a snapshot is returned only while the log contains its position', async ()
 })
 
 test('the journal stays within its bound however much goes through it', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const logs = ['a', 'b', 'c', 'd'].map((id) => create(store, id))
   for (let round = 0; round < 150; round++) {
@@ -359,7 +359,7 @@ test('the journal stays within its bound however much goes through it', async ()
 })
 
 test('a full disk rejects appends, loses nothing that was accepted, and recovers automatically', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { files } = world.host
   const store = await world.open()
   const log = create(store)
@@ -392,7 +392,7 @@ test('a full disk rejects appends, loses nothing that was accepted, and recovers
 })
 
 test('a store opened on a full disk admits bytes once space is free, even without any commit', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   create(await world.open())
   const { files } = world.host
   files.capacityBytes = files.usedBytes

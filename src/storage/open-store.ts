@@ -2,15 +2,15 @@
 
 import { isDiskError } from './files.ts'
 import { openDirectory } from './directory/format.ts'
-import { LevelAge } from './directory/level-age.ts'
+import { FeatureLevelAge } from './directory/level-age.ts'
 import { STORE_DEFAULTS, type StoreEnv, type StoreOptions } from './options.ts'
-import { recover, type Recovered } from './recovery/recovery.ts'
+import { recover, type RecoveryResult } from './recovery/recovery.ts'
 import { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { LocalStore } from './local-store.ts'
 import { measureSpace } from './directory/space.ts'
 import { JournalDamage, StoreError, type Store } from './store.ts'
 import { declareStoreMetrics } from './storage-metrics.ts'
-import { beginAnew, isSuspect } from './recovery/suspicion.ts'
+import { resetAsSuspect, isSuspect } from './recovery/suspicion.ts'
 import { DiskError } from '../env/disk.ts'
 
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>
@@ -33,11 +33,11 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
     const identity = await openDirectory(env, directory, options.levels)
     const replacedDirectories = await ReplacedDirectories.open(env.disk, directory)
     const beganMs = env.clock.monotonicMs()
-    const recovered = await recoverOrBeginAnew(env, options, identity.level)
+    const recovered = await recoverOrReset(env, options, identity.level)
     const recoveryMs = env.clock.monotonicMs() - beganMs
     const space = await measureSpace(env.disk, options)
     const suspect = await isSuspect(env, directory)
-    const levelAge = await LevelAge.open({
+    const levelAge = await FeatureLevelAge.open({
       env,
       directory,
       level: options.levels.max,
@@ -56,7 +56,7 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
 }
 
 /** Runs recovery. If the journal is damaged and `onJournalDamage` allows it, restarts with an empty, suspect directory (law R5). */
-async function recoverOrBeginAnew(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
+async function recoverOrReset(env: StoreEnv, options: StoreOptions, level: number): Promise<RecoveryResult> {
   const { directory, onJournalDamage } = options
   await isSuspect(env, directory)
   try {
@@ -65,7 +65,7 @@ async function recoverOrBeginAnew(env: StoreEnv, options: StoreOptions, level: n
     if (!(error instanceof JournalDamage) || onJournalDamage === undefined) throw error
     const refusal = onJournalDamage(error)
     if (refusal !== undefined) throw new StoreError('corrupt', `${error.message}: ${refusal}`)
-    await beginAnew(env, directory, error.message)
+    await resetAsSuspect(env, directory, error.message)
     return recover(env, options, level)
   }
 }

@@ -1,6 +1,6 @@
 // A store's options and their defaults. Sizes are in bytes, and times in milliseconds.
 
-import { KNOWN_LEVELS, type LevelRange } from '../base/format-level.ts'
+import { KNOWN_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Env } from '../env/env.ts'
 import type { JournalDamage, LogPriority } from './store.ts'
@@ -55,7 +55,7 @@ export interface StoreOptions {
   /** If absent, no metrics are recorded. */
   readonly metrics?: Metrics | undefined
   /** The supported range of feature levels. Only tests override it. */
-  readonly levels: LevelRange
+  readonly levels: FeatureLevelRange
   /** A tail that gets no appends for this long is written back to its segment. */
   readonly idleWritebackMs: number
   /** The minimum delay of a time-based roll, however small `segment.ms` is, because a roll costs a file and an fsync. */

@@ -1,6 +1,6 @@
 // The metrics of the store and its journal.
 
-import { BYTES, SECONDS } from '../base/metrics/buckets.ts'
+import { BYTES_BUCKETS, SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
@@ -21,14 +21,14 @@ export class JournalMetrics {
         name: 'chronik_journal_sync_duration_seconds',
         help: 'Time to write and fsync one batch of writes to the journal (the write-ahead log); every small append waits for this fsync',
       },
-      SECONDS,
+      SECONDS_BUCKETS,
     )
     this.#groupBytes = metrics.histogram(
       {
         name: 'chronik_journal_group_bytes',
         help: 'Bytes written to the journal (the write-ahead log) per group commit, a batch of writes that share one fsync',
       },
-      BYTES,
+      BYTES_BUCKETS,
     )
     metrics.read(
       'gauge',

@@ -2,12 +2,12 @@
 // `open-store.ts` implements it. Calls that change a log are accepted synchronously and in order, so its accepted state changes
 // immediately. They become durable with the next group commit.
 
-import type { LeaderEpoch, LocalStart, LogId, NodeId, Offset } from '../base/brand.ts'
+import type { LeaderEpoch, LocalLogStartOffset, LogId, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { EpochStart, EpochTable } from '../base/epoch-table.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
-import type { LevelAge } from './directory/level-age.ts'
+import type { FeatureLevelAge } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 
 export interface Store {
@@ -26,7 +26,7 @@ export interface Store {
   readonly level: number
   /** Durable when it resolves, after which builds without this level reject the directory. A lower or equal level changes nothing. */
   raiseLevel(level: number): Promise<void>
-  readonly levelAge: Pick<LevelAge, 'ms' | 'keep'>
+  readonly levelAge: Pick<FeatureLevelAge, 'ms' | 'persistIfDue'>
   /** This run's journal generation, which increases with every startup. */
   readonly generation: number
   /**
@@ -138,7 +138,7 @@ export interface StoredLog {
   /** The log start offset, below which nothing can be read. It is eventually the same on every replica. */
   readonly logStart: Offset
   /** The first offset stored on this disk. It is at or above the log start offset, and everything below it is committed. */
-  readonly localStart: LocalStart
+  readonly localStart: LocalLogStartOffset
   /** The accepted log end, whether durable or not: the last epoch and the next offset. */
   readonly end: Position
   /** Everything at or below it is durable: bytes, epoch starts and truncations. */
@@ -207,9 +207,9 @@ export interface StoredLog {
    * corrupt bytes when they are read. Reads in the range fail with `corrupt`, but the log end never moves and everything else keeps
    * working. The range shrinks when its offsets are removed from the log, and `repair` fixes the rest.
    */
-  readonly damage: Damage | undefined
+  readonly damage: DamagedRange | undefined
   /** Calls the listener for each damaged range found from now on, and again if a range turns out larger. It must not throw. */
-  onDamage(listener: (damage: Damage) => void): void
+  onDamage(listener: (damage: DamagedRange) => void): void
   /**
    * Replaces the damaged range with whole batches from the leader, over one or more sequential calls. The first call starts at
    * `damage.from`, or where the leader's batches begin if that is not above the local start. Each further call starts at the offset
@@ -290,7 +290,7 @@ export interface SegmentRewriter {
   abandon(): Promise<void>
 }
 
-export interface Damage {
+export interface DamagedRange {
   readonly from: Offset
   /** Exclusive. */
   readonly to: Offset
@@ -346,7 +346,7 @@ export interface Snapshots {
   /** Returns the newest snapshot whose position is in the log, between the local start offset and `upTo` (inclusive). */
   latest(upTo: Offset): Promise<Snapshot | undefined>
   /** Lists the snapshot files, including damaged ones. */
-  survey(): Promise<SnapshotSurvey>
+  survey(): Promise<SnapshotListing>
 }
 
 export interface Snapshot {
@@ -354,7 +354,7 @@ export interface Snapshot {
   readonly bytes: Uint8Array
 }
 
-export interface SnapshotSurvey {
+export interface SnapshotListing {
   /** The positions of snapshots within the log, from the local start offset on, ascending. Includes damaged ones. */
   readonly held: readonly Position[]
   /** The positions of snapshots above the log end, which an install brought before the log caught up. */

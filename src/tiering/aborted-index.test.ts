@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { asOffset } from '../base/brand.ts'
 import type { AbortedRange } from '../replicated-log/remote-log.ts'
 import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
-import { damageOf } from './damage-check.ts'
+import { findDamagedObjects } from './damage-check.ts'
 import { decodeExtras, encodeExtras } from './segment-extras.ts'
 import { ReadingWorld } from './testing/reading-world.ts'
 
@@ -87,7 +87,7 @@ test('a check of the bucket reports a truncated aborted-transaction index', asyn
   world.objects.objects.set(extras, world.objects.objects.get(extras)!.subarray(0, -1))
   const tiers = new Map([[world.log.id, world.log.state!]])
   const metadata = { tiers, catchUp: () => Promise.resolve(true) }
-  const { objects } = await world.do(damageOf(world.objects, metadata, world.log.id))
+  const { objects } = await world.do(findDamagedObjects(world.objects, metadata, world.log.id))
   const problem = `is shorter than ${listed?.extrasBytes} bytes`
   assert.deepEqual(objects, [{ name: extras, problem, from: 10, to: 20 }])
 })

@@ -35,7 +35,7 @@ type Suspect = ExpectedObject & Pick<DamagedObject, 'from' | 'to'>
 const NO_DAMAGE: Damage = { objects: [], isListed: true }
 
 /** Returns the partition's damaged objects. Throws ObjectStoreError if the store or the metadata is unavailable. */
-export async function damageOf(
+export async function findDamagedObjects(
   store: Store,
   metadata: Pick<TierMetadata, 'catchUp' | 'tiers'>,
   log: LogId,
@@ -51,7 +51,7 @@ export async function damageOf(
   const now = metadata.tiers.get(log)
   if (now === undefined) return NO_DAMAGE
   if (now.manifest === state.manifest) return damage
-  if (!damage.isListed) return damageOf(store, metadata, log)
+  if (!damage.isListed) return findDamagedObjects(store, metadata, log)
   return { ...damage, objects: damage.objects.filter(({ to }) => to > now.start) }
 }
 

@@ -11,7 +11,7 @@ import {
 import { assert } from '../base/assert.ts'
 import type { DeletionGuard } from './clean/deletion-guard.ts'
 import type { BucketFence } from './fence/bucket-fence.ts'
-import { madeObject } from './clean/orphan-names.ts'
+import { parseTierObjectName } from './clean/orphan-names.ts'
 import { objectProblem } from './verify-object.ts'
 
 /** How many bytes at the end of an upload are read back and compared. */
@@ -33,7 +33,7 @@ export class GuardedStore implements ObjectStore {
   /** Also fails with `corrupt` if the store reported success but does not have the object. */
   async put(name: string, body: ObjectBody): Promise<void> {
     const { store, fence } = this.#options
-    assert(madeObject(name) !== undefined, () => `${name} is no name of a partition's object`)
+    assert(parseTierObjectName(name) !== undefined, () => `${name} is no name of a partition's object`)
     await fence.admit('write')
     const { bytes } = body
     let tail: Uint8Array | undefined

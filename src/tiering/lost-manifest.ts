@@ -7,13 +7,13 @@ import { asOffset, type LogId } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Manifest } from './manifest.ts'
 import { isManifest } from './object-names.ts'
-import { madeObject } from './clean/orphan-names.ts'
+import { parseTierObjectName } from './clean/orphan-names.ts'
 import { type Bucket, objectsOfPartition } from './clean/orphans.ts'
 import { objectsOfSegment } from './tier-drafts.ts'
 import type { TierList } from './tier-list.ts'
 
 /** Returns the newest manifest whose pages and segments all exist. Throws ObjectStoreError. */
-export async function newestWhole(
+export async function newestCompleteManifest(
   { store, lists }: { readonly store: Pick<Bucket['store'], 'list'>; readonly lists: Bucket['lists'] },
   log: LogId,
 ): Promise<Manifest | undefined> {
@@ -25,7 +25,7 @@ export async function newestWhole(
   for (const name of there) {
     if (!isManifest(name)) continue
     try {
-      found.push({ epoch: madeObject(name)?.epoch ?? -1, list: await lists.open(name) })
+      found.push({ epoch: parseTierObjectName(name)?.epoch ?? -1, list: await lists.open(name) })
     } catch (error) {
       // Skip a manifest that is damaged or was deleted since the listing.
       const code = error instanceof ObjectStoreError ? error.code : undefined
@@ -38,11 +38,11 @@ export async function newestWhole(
       other.list.manifest.end.offset - one.list.manifest.end.offset ||
       other.list.manifest.start - one.list.manifest.start,
   )
-  for (const { list } of newestFirst) if (await isWhole(list, there)) return list.manifest
+  for (const { list } of newestFirst) if (await isComplete(list, there)) return list.manifest
   return undefined
 }
 
-async function isWhole(list: TierList, there: ReadonlySet<string>): Promise<boolean> {
+async function isComplete(list: TierList, there: ReadonlySet<string>): Promise<boolean> {
   if (!list.manifest.pages.every(({ name }) => there.has(name))) return false
   for await (const segment of list.from(asOffset(0))) {
     if (!objectsOfSegment(segment).every((name) => there.has(name))) return false

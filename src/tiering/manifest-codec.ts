@@ -6,7 +6,7 @@ import type { EpochStart } from '../base/epoch-table.ts'
 import { FieldError, type JsonFields } from './json-fields.ts'
 import { crc32cHex, type ObjectFormat, readJsonObject } from './json-objects.ts'
 import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
-import { isFileName, partitionFolder } from './object-names.ts'
+import { isTierFileName, partitionFolder } from './object-names.ts'
 
 const MANIFEST: ObjectFormat = { format: 'chronik-manifest', version: 1 }
 const PAGE: ObjectFormat = { format: 'chronik-manifest-page', version: 1 }
@@ -145,13 +145,13 @@ const shown = (folder: string, segment: TieredSegment): TieredSegment => ({
 
 /** A manifest must not reference anything outside its folder, because what it lists as garbage is deleted. */
 function objectName(folder: string, file: string): string {
-  if (!isFileName(file)) throw new FieldError(`${JSON.stringify(file)} is not a file in ${folder}`)
+  if (!isTierFileName(file)) throw new FieldError(`${JSON.stringify(file)} is not a file in ${folder}`)
   return `${folder}${file}`
 }
 
 function fileName(folder: string, name: string): string {
   const file = name.slice(folder.length)
-  if (name.startsWith(folder) && isFileName(file)) return file
+  if (name.startsWith(folder) && isTierFileName(file)) return file
   throw new Error(`${name} is not a file in ${folder}`)
 }
 

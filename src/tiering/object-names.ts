@@ -29,12 +29,12 @@ export function tieredPartitionOf(log: LogId): TieredPartition {
 }
 
 /** Whether `name` is a valid file name for an object that a manifest references. */
-export const isFileName = (name: string): boolean => FILE_NAME.test(name)
+export const isTierFileName = (name: string): boolean => FILE_NAME.test(name)
 
 export const isManifest = (name: string): boolean => name.includes('/manifest-')
 
 /** Generates unique names for the objects that a leader writes in one epoch. */
-export class NewObjectNames {
+export class TierObjectNamer {
   readonly #folder: string
   readonly #epoch: LeaderEpoch
   readonly #random: Pick<Random, 'bytes'>

@@ -3,14 +3,14 @@
 
 import type { Clock, Random } from '../env/env.ts'
 import { backoffMs, wideJitter } from '../env/retry.ts'
-import type { TierPace } from './tier-pace.ts'
+import type { TierIntervals } from './tier-pace.ts'
 
 const PAUSE_MS_MIN = 1000
 
 /** Exponential backoff with jitter between half and the full delay, so that retries do not synchronize. */
-export function pauseMs(
+export function outageBackoffMs(
   failures: number,
-  { outageMs }: Pick<TierPace, 'outageMs'>,
+  { outageMs }: Pick<TierIntervals, 'outageMs'>,
   random: Pick<Random, 'float'>,
 ): number {
   return backoffMs({ firstMs: PAUSE_MS_MIN, maxMs: outageMs, jitter: wideJitter(random) }, failures)
@@ -18,29 +18,29 @@ export function pauseMs(
 
 export class StoreOutage {
   readonly #env: { readonly clock: Clock; readonly random: Random }
-  readonly #pace: Pick<TierPace, 'outageMs'>
+  readonly #pace: Pick<TierIntervals, 'outageMs'>
   #failures = 0
   #untilMs = 0
 
-  constructor(env: { readonly clock: Clock; readonly random: Random }, pace: Pick<TierPace, 'outageMs'>) {
+  constructor(env: { readonly clock: Clock; readonly random: Random }, pace: Pick<TierIntervals, 'outageMs'>) {
     this.#env = env
     this.#pace = pace
   }
 
-  get lasts(): boolean {
+  get isActive(): boolean {
     return this.#failures > 0
   }
 
   /** How long until the next probe may start. 0 means now. */
   get waitMs(): number {
-    return this.lasts ? Math.max(0, this.#untilMs - this.#env.clock.monotonicMs()) : 0
+    return this.isActive ? Math.max(0, this.#untilMs - this.#env.clock.monotonicMs()) : 0
   }
 
   /** Records a failure. Requests that were in flight when the outage began count as one. */
   failed(): void {
     if (this.waitMs > 0) return
     this.#failures++
-    this.#untilMs = this.#env.clock.monotonicMs() + pauseMs(this.#failures, this.#pace, this.#env.random)
+    this.#untilMs = this.#env.clock.monotonicMs() + outageBackoffMs(this.#failures, this.#pace, this.#env.random)
   }
 
   worked(): void {

@@ -7,18 +7,18 @@ import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { CheckJobs } from './check-jobs.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import type { TierCleaner } from './clean/clean.ts'
-import { type DamagedObject, damageOf } from './damage-check.ts'
+import { type DamagedObject, findDamagedObjects } from './damage-check.ts'
 import type { BucketFence, FenceStatus } from './fence/bucket-fence.ts'
 import { tieredPartitionOf } from './object-names.ts'
 import type { OrphanPage } from './clean/orphan-check.ts'
 
-export interface NamedDamage extends DamagedObject {
+export interface DamagedPartitionObject extends DamagedObject {
   readonly topic: string
   readonly partition: number
 }
 
 export interface TierCheckPage extends OrphanPage {
-  readonly damaged: readonly NamedDamage[]
+  readonly damaged: readonly DamagedPartitionObject[]
   readonly fence: FenceStatus
 }
 
@@ -80,7 +80,7 @@ export class TierAdmin {
       const code = fence.state === 'waiting' ? 'unavailable' : 'refused'
       throw new ObjectStoreError(code, fence.reason ?? NOT_YET)
     }
-    const damaged: NamedDamage[] = []
+    const damaged: DamagedPartitionObject[] = []
     const inspect = async (log: LogId): Promise<boolean> => {
       const { topicId, partition } = tieredPartitionOf(log)
       if (topicName(topicId) === undefined) return false
@@ -98,7 +98,7 @@ export class TierAdmin {
   async #damageOf(log: LogId): Promise<readonly DamagedObject[]> {
     const { store, metadata } = this.#options
     try {
-      return (await damageOf(store, metadata, log)).objects
+      return (await findDamagedObjects(store, metadata, log)).objects
     } catch (error) {
       const state = metadata.tiers.get(log)
       if (!(error instanceof ObjectStoreError) || error.code === 'unavailable') throw error

@@ -28,7 +28,7 @@ export function positionAt(epochs: EpochTable, offset: Offset): Position {
 }
 
 /** Returns a manifest without segments that starts and ends at `start`. */
-export function emptyTier(
+export function emptyManifest(
   of: Pick<Manifest, 'clusterId' | 'topic' | 'topicId' | 'partition'>,
   { epochs }: Pick<TieredLogView, 'epochs'>,
   start: Offset,
@@ -65,7 +65,7 @@ export function withSegments(
 }
 
 /** Drops up to `max` of the oldest segments below the log start offset. Their objects become garbage. */
-export async function withoutOld(list: TierList, log: TieredLogView, max: number): Promise<Manifest> {
+export async function withoutExpiredSegments(list: TierList, log: TieredLogView, max: number): Promise<Manifest> {
   const { manifest } = list
   if (log.start <= manifest.start) return manifest
   const gone: TieredSegment[] = []
@@ -84,7 +84,7 @@ export async function withoutOld(list: TierList, log: TieredLogView, max: number
   const isShared = manifest.setAside.length > 0
   for (const { name, to } of manifest.pages) if (to <= start && !isShared) garbage.push(name)
   if (start > manifest.end.offset) {
-    return { ...emptyTier(manifest, log, start), garbage, setAside: manifest.setAside }
+    return { ...emptyManifest(manifest, log, start), garbage, setAside: manifest.setAside }
   }
   return {
     ...manifest,
@@ -100,7 +100,7 @@ export async function withoutOld(list: TierList, log: TieredLogView, max: number
  * Truncates a manifest whose end the log has lost, to the last segment end that the log contains. The manifest must already follow
  * the log start offset. `name` is the old manifest, which is set aside with the lost records.
  */
-export async function withoutLost(list: TierList, name: string, log: TieredLogView): Promise<Manifest> {
+export async function withoutLostSegments(list: TierList, name: string, log: TieredLogView): Promise<Manifest> {
   const { manifest } = list
   const setAside = [...manifest.setAside, name]
   const known = new EpochTable(manifest.epochs)
@@ -116,7 +116,7 @@ export async function withoutLost(list: TierList, name: string, log: TieredLogVi
   }
   const last = segments.at(-1) ?? pages.at(-1)
   if (last === undefined) {
-    return { ...emptyTier(manifest, log, log.start), garbage: manifest.garbage, setAside }
+    return { ...emptyManifest(manifest, log, log.start), garbage: manifest.garbage, setAside }
   }
   const end = positionAt(known, last.to)
   const epochs = manifest.epochs.filter(({ epoch }) => epoch <= end.epoch)

@@ -5,16 +5,16 @@ import { asOffset, type LeaderEpoch, type LogId, type Offset } from '../base/bra
 import type { TierChange, TierState } from '../base/tier-state.ts'
 import type { Env } from '../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { Disposal } from './clean/disposal.ts'
-import { newestWhole } from './lost-manifest.ts'
+import type { DelayedObjectDeleter } from './clean/disposal.ts'
+import { newestCompleteManifest } from './lost-manifest.ts'
 import { encodeManifest, encodePage } from './manifest-codec.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
-import { type NewObjectNames, partitionFolder } from './object-names.ts'
+import { type TierObjectNamer, partitionFolder } from './object-names.ts'
 import { inMemoryBody } from './copy/segment-upload.ts'
 import { objectsOfSegment, tierStateOf, withPage } from './tier-drafts.ts'
 import type { TierLimits } from './tier-limits.ts'
 import type { TierList, TierLists } from './tier-list.ts'
-import type { TierPace } from './tier-pace.ts'
+import type { TierIntervals } from './tier-pace.ts'
 import type { TierRegister } from './tier-register.ts'
 
 /** How many deletion delays to wait before replacing a missing manifest. Deletions run late after a store outage. */
@@ -30,7 +30,7 @@ export class Overtaken extends Error {
   override readonly name = 'Overtaken'
 }
 
-export interface ManifestInForce {
+export interface CommittedManifest {
   readonly name: string
   readonly list: TierList
   /** True if the manifest is missing from the bucket but no longer needed. `list` is then its replacement. */
@@ -53,16 +53,16 @@ export interface TierManifestsOptions {
   readonly store: Pick<ObjectStore, 'list' | 'put'>
   readonly lists: TierLists
   readonly register: TierRegister
-  readonly disposal: Pick<Disposal, 'delete' | 'deleteUnlessInForce'>
+  readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
   readonly limits: TierLimits
-  readonly times: Pick<TierPace, 'deletionMs'>
-  readonly names: Pick<NewObjectNames, 'manifest' | 'page'>
+  readonly times: Pick<TierIntervals, 'deletionMs'>
+  readonly names: Pick<TierObjectNamer, 'manifest' | 'page'>
   /** Throws if this replica no longer leads. */
   readonly check: () => void
 }
 
 /** A change whose outcome is not known yet. */
-interface AskedChange {
+interface PendingChange {
   readonly change: TierChange & { readonly to: Omit<TierState, 'epoch'> }
   readonly manifest: Manifest
   readonly copied: readonly TieredSegment[]
@@ -74,7 +74,7 @@ interface AskedChange {
 
 export class TierManifests {
   readonly #options: TierManifestsOptions
-  #asked: AskedChange | undefined
+  #pending: PendingChange | undefined
   #name: string | null | undefined
   #tier: Pick<TierState, 'end' | 'segments'> | undefined
   #firstEnd: Offset | undefined
@@ -110,8 +110,8 @@ export class TierManifests {
   }
 
   /** True while a change has no known outcome. `settle` must then be called before anything else. */
-  get isAsking(): boolean {
-    return this.#asked !== undefined
+  get hasPendingChange(): boolean {
+    return this.#pending !== undefined
   }
 
   /** How many segments may become garbage with the next manifest. */
@@ -125,7 +125,7 @@ export class TierManifests {
    * Loads the committed manifest. Returns undefined if the partition has no tiered data. If the manifest is missing, `bare` returns a
    * replacement, or undefined if readers still need it and an operator must restore it.
    */
-  async look(bare: (state: TierState) => Manifest | undefined): Promise<ManifestInForce | undefined> {
+  async load(bare: (state: TierState) => Manifest | undefined): Promise<CommittedManifest | undefined> {
     const { register, log, lists, check } = this.#options
     const state = register.stateOf(log.id)
     const name = state?.manifest ?? null
@@ -141,7 +141,7 @@ export class TierManifests {
             return lists.of(instead)
           })
     check()
-    if (name !== this.#name) this.#onInForce(name, list?.manifest)
+    if (name !== this.#name) this.#onCommitted(name, list?.manifest)
     return name === null || list === undefined ? undefined : { name, list, isGone }
   }
 
@@ -156,7 +156,7 @@ export class TierManifests {
     const nowMs = env.clock.monotonicMs()
     if (this.#missing?.name !== before) this.#missing = { name: before, sinceMs: nowMs }
     if (nowMs - this.#missing.sinceMs < DELETIONS_WAITED * times.deletionMs) return undefined
-    const found = await newestWhole({ store, lists }, log.id)
+    const found = await newestCompleteManifest({ store, lists }, log.id)
     check()
     if (found === undefined) return undefined
     const manifest = { ...found, garbage: [] }
@@ -187,7 +187,7 @@ export class TierManifests {
   async write(
     draft: Manifest,
     of: {
-      readonly replaced: ManifestInForce | undefined
+      readonly replaced: CommittedManifest | undefined
       readonly lost: LostRecords | undefined
       readonly copied: readonly TieredSegment[]
     },
@@ -218,12 +218,12 @@ export class TierManifests {
     }
     const to = tierStateOf(manifest, name)
     const change = { log: log.id, epoch, before: this.#name ?? null, to }
-    this.#asked = { change, manifest, copied: of.copied, lists, lost: of.lost, isDoubtful: false }
+    this.#pending = { change, manifest, copied: of.copied, lists, lost: of.lost, isDoubtful: false }
   }
 
   /** Commits the written manifest. Throws `Unsettled`, after which it must be called again, or `Overtaken`. */
   async settle(): Promise<void> {
-    const asked = this.#asked
+    const asked = this.#pending
     if (asked === undefined) return
     const outcome = await this.#options.register.change(asked.change)
     if (outcome === 'unknown') {
@@ -231,30 +231,30 @@ export class TierManifests {
       throw new Unsettled('the controller did not confirm the manifest change')
     }
     if (outcome === 'refused') {
-      this.leave()
+      this.abandon()
       throw new Overtaken('the controller refused the manifest change')
     }
-    this.#asked = undefined
+    this.#pending = undefined
     const { manifest, change, lost } = asked
     this.#options.lists.add(change.to.manifest, manifest)
-    this.#onInForce(change.to.manifest, manifest)
+    this.#onCommitted(change.to.manifest, manifest)
     this.#changedMs = this.#options.env.clock.monotonicMs()
-    if (lost !== undefined) this.#tellOf(lost, manifest)
+    if (lost !== undefined) this.#logLostRecords(lost, manifest)
   }
 
   /** Abandons the pending change. Its objects are deleted unless it turns out to be committed. */
-  leave(): void {
-    const asked = this.#asked
+  abandon(): void {
+    const asked = this.#pending
     if (asked === undefined) return
-    this.#asked = undefined
+    this.#pending = undefined
     const { disposal } = this.#options
     const { change, copied, lists, isDoubtful } = asked
     const { log, before } = change
-    if (isDoubtful) disposal.deleteUnlessInForce({ log, before, lists, segments: copied })
+    if (isDoubtful) disposal.deleteUnlessCommitted({ log, before, lists, segments: copied })
     else disposal.delete([...lists, ...copied.flatMap(objectsOfSegment)])
   }
 
-  #onInForce(name: string | null, manifest: Manifest | undefined): void {
+  #onCommitted(name: string | null, manifest: Manifest | undefined): void {
     this.#name = name
     this.#tier = manifest && tierStateOf(manifest, name ?? '')
     const isPaged = manifest !== undefined && manifest.pages.length > 0
@@ -268,7 +268,7 @@ export class TierManifests {
     })
   }
 
-  #tellOf(lost: LostRecords, { partition, end }: Manifest): void {
+  #logLostRecords(lost: LostRecords, { partition, end }: Manifest): void {
     const { env, topic } = this.#options
     env.log.warn(
       'tiered storage has records that the partition has lost: the manifest that lists their segments is set aside and kept',

@@ -3,7 +3,7 @@
 
 import type { TierLimits } from './tier-limits.ts'
 
-export interface TierPace {
+export interface TierIntervals {
   /** How often to check for segments to upload. Closed segments are not urgent. */
   readonly lookMs: number
   /** The longest interval between checks of an idle partition that had nothing to upload. */
@@ -20,7 +20,7 @@ export interface TierPace {
   readonly orphansMs: number
 }
 
-export const TIER_PACE: TierPace = {
+export const TIER_INTERVALS: TierIntervals = {
   lookMs: 5000,
   restMs: 60_000,
   outageMs: 30_000,
@@ -31,11 +31,11 @@ export const TIER_PACE: TierPace = {
 }
 
 /** How often the bucket lease is renewed: 15 s. */
-export const leaseRenewalMs = ({ deletionMs }: TierPace): number => deletionMs / 4
+export const leaseRenewalMs = ({ deletionMs }: TierIntervals): number => deletionMs / 4
 
 /** Overrides of the default intervals and limits, for tests. */
-export interface TieringBounds {
-  readonly pace?: TierPace
+export interface TieringOverrides {
+  readonly pace?: TierIntervals
   readonly limits?: TierLimits
   /** The size of one store request that reads records. */
   readonly partBytes?: number

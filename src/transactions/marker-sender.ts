@@ -4,7 +4,7 @@ import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import type { TransactionMarker } from '../replicated-log/transaction-ports.ts'
-import { shortened } from '../security/audit.ts'
+import { truncateForAudit } from '../security/audit.ts'
 import type { RetryClock } from './retry-clock.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { MARKER_RPC, type MarkerRpcItem } from './rpc/messages.ts'
@@ -74,7 +74,7 @@ export class MarkerSender {
       const topicId = round.topicIds.find((id) => !cluster.hasTopic(id))
       if (topicId === undefined || (await cluster.caughtUp())) return
       if (attempt >= WARN_AT_ATTEMPT) {
-        const fields = { transactionalId: shortened(round.transactionalId), topicId }
+        const fields = { transactionalId: truncateForAudit(round.transactionalId), topicId }
         this.#quietLog.warn('transaction markers wait for the metadata to catch up', fields)
       }
       await retries.after(attempt)
@@ -134,6 +134,6 @@ export class MarkerSender {
   #warn(message: string, round: MarkerRound, target: MarkerTarget, errorCode: number): void {
     const { producerId, committed } = round.marker
     const fields = { ...target, producerId, committed, error: errorName(errorCode) }
-    this.#quietLog.warn(message, { transactionalId: shortened(round.transactionalId), ...fields })
+    this.#quietLog.warn(message, { transactionalId: truncateForAudit(round.transactionalId), ...fields })
   }
 }

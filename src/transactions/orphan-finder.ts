@@ -8,7 +8,7 @@ import { Turns } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { UnendedTransaction } from '../replicated-log/transaction-ports.ts'
 import type { LocalParticipant, TransactionCluster } from './transaction-cluster.ts'
-import { isNotHeld, type TransactionInquiries } from './transaction-inquiries.ts'
+import { isOrphanVerdict, type TransactionInquiries } from './transaction-inquiries.ts'
 
 export interface OrphanFinderOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
@@ -26,9 +26,9 @@ interface Suspect {
 }
 
 const SCAN_MS_MAX = 10_000
-/** The scan interval after `hurry`, while partitions elect leaders and load their producer state. */
-const HURRIED_SCAN_MS = 500
-const HURRY_MS = 60_000
+/** The scan interval after `checkNow`, while partitions elect leaders and load their producer state. */
+const FAST_SCAN_INTERVAL_MS = 500
+const FAST_SCAN_DURATION_MS = 60_000
 const SUSPECTS_PER_INQUIRY = 500
 /** The cost of scanning one partition, in `Turns` steps. It is small because most partitions have no open transaction. */
 const STEPS_PER_PARTITION = 0.05
@@ -38,7 +38,7 @@ export class OrphanFinder {
   /** When to ask about each transaction that the last scan saw. */
   #dueMs = new Map<string, number>()
   #hurryUntilMs = -Infinity
-  /** True if `hurry` was called since the last scan began. */
+  /** True if `checkNow` was called since the last scan began. */
   #isReset = false
   /** Undefined during a scan. */
   #timer: Timer | undefined
@@ -53,8 +53,8 @@ export class OrphanFinder {
   }
 
   /** Checks every open transaction immediately, whatever its age, and does the same for new ones for the next minute. */
-  hurry(): void {
-    this.#hurryUntilMs = this.#options.env.clock.monotonicMs() + HURRY_MS
+  checkNow(): void {
+    this.#hurryUntilMs = this.#options.env.clock.monotonicMs() + FAST_SCAN_DURATION_MS
     this.#isReset = true
     if (this.#timer !== undefined) this.#schedule(0)
   }
@@ -91,7 +91,7 @@ export class OrphanFinder {
   }
 
   get #scanMs(): number {
-    return Math.min(this.#options.askAfterMs, this.#isHurried ? HURRIED_SCAN_MS : SCAN_MS_MAX)
+    return Math.min(this.#options.askAfterMs, this.#isHurried ? FAST_SCAN_INTERVAL_MS : SCAN_MS_MAX)
   }
 
   async #scan(): Promise<void> {
@@ -142,7 +142,7 @@ export class OrphanFinder {
     const verdicts = open.length === 0 ? [] : await inquiries.ask(open)
     for (const [i, verdict] of verdicts.entries()) {
       const suspect = asked[i]!
-      if (isNotHeld(verdict)) orphans.push(suspect)
+      if (isOrphanVerdict(verdict)) orphans.push(suspect)
       if (verdict !== ErrorCode.NONE) continue
       this.#dueMs.set(suspect.key, env.clock.monotonicMs() + this.#options.askAfterMs)
     }

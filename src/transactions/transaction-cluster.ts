@@ -25,9 +25,9 @@ export interface TransactionCluster {
   /** Resolves with true once this node's metadata has everything that was committed before the call. */
   caughtUp(): Promise<boolean>
   /** The partition count of `__transaction_state`; undefined if the topic does not exist yet. */
-  shardCount(): number | undefined
-  shardOf(transactionalId: string, shardCount: number): number
-  coordinatorOf(shard: number): NodeId | undefined
+  statePartitionCount(): number | undefined
+  statePartitionOf(transactionalId: string, partitionCount: number): number
+  coordinatorOf(statePartition: number): NodeId | undefined
   createStateTopic(): Promise<ErrorCode>
   hasTopic(topicId: string): boolean
   /** Returns undefined if this node's metadata has no such partition. */

@@ -8,7 +8,7 @@ import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type FoundPartition, type Route, PartitionRouter } from '../replicated-log/partition-router.ts'
+import { type CoordinatorLookup, type Route, PartitionRouter } from '../replicated-log/partition-router.ts'
 import type {
   TransactionJoin,
   TransactionJoinPort,
@@ -20,7 +20,7 @@ import { RetryClock } from './retry-clock.ts'
 import { BatchedRpcs, type BatchedRpcsOptions, type SendItem } from './rpc/batched-rpc.ts'
 import { ORPHAN_CHECK_RPC } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
-import { isNotHeld, TransactionInquiries } from './transaction-inquiries.ts'
+import { isOrphanVerdict, TransactionInquiries } from './transaction-inquiries.ts'
 import { TransactionJoins } from './transaction-joins.ts'
 import type { TransactionMetadata } from './transaction-metadata.ts'
 import { declareTransactionMetrics } from './transaction-metrics.ts'
@@ -55,7 +55,9 @@ export class TransactionCoordinator implements TransactionJoinPort {
     const rpcs = (this.#rpcs = new BatchedRpcs({ env, nodeId: cluster.nodeId, calls }))
     const retries = (this.#retries = new RetryClock(env.timers))
     const bounds = (this.#bounds = new BoundLog(env))
-    const metrics = declareTransactionMetrics(options.metrics, () => this.#serving().map((shard) => shard.counts()))
+    const metrics = declareTransactionMetrics(options.metrics, () =>
+      this.#serving().map((statePartition) => statePartition.counts()),
+    )
     const shared = {
       env,
       configs,
@@ -72,19 +74,19 @@ export class TransactionCoordinator implements TransactionJoinPort {
       open: (log) => new TransactionPartition({ ...shared, log }),
       topic: {
         description: 'the transaction state topic',
-        partitionCount: () => cluster.shardCount(),
+        partitionCount: () => cluster.statePartitionCount(),
         create: () => cluster.createStateTopic(),
-        partitionOf: (id, count) => cluster.shardOf(id, count),
+        partitionOf: (id, count) => cluster.statePartitionOf(id, count),
       },
     })
     this.#joins = new TransactionJoins({ cluster, rpcs, route: (id) => this.#route(id) })
-    const shardAt = (partition: number) => this.#router.at(partition)
-    const inquiries = (this.#inquiries = new TransactionInquiries({ cluster, rpcs, shardAt }))
+    const partitionAt = (partition: number) => this.#router.at(partition)
+    const inquiries = (this.#inquiries = new TransactionInquiries({ cluster, rpcs, partitionAt }))
     const aborts = metrics.forcedAborts.orphan
     const askAfterMs = configs()['chronik.transaction.orphan.check.ms']
     this.#orphans = new OrphanFinder({ env, cluster, inquiries, aborts, askAfterMs })
     this.#sendOrphanCheck = rpcs.open(ORPHAN_CHECK_RPC, (senders) => {
-      this.#orphans.hurry()
+      this.#orphans.checkNow()
       return senders.map(() => Promise.resolve(true))
     })
   }
@@ -110,7 +112,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
   }
 
   /** The partition of `__transaction_state` that holds the id. Creates the topic if it is missing. */
-  findCoordinator(transactionalId: string): Promise<FoundPartition> {
+  findCoordinator(transactionalId: string): Promise<CoordinatorLookup> {
     return this.#router.find(transactionalId)
   }
 
@@ -126,32 +128,32 @@ export class TransactionCoordinator implements TransactionJoinPort {
       this.#bounds.refused('a transaction timeout', 'transaction.max.timeout.ms', max, fields)
     }
     if (timeoutMs > max || timeoutMs <= 0) return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT }
-    const { shard, errorCode } = this.#route(id)
-    return shard?.init(id, request) ?? { errorCode }
+    const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
+    return statePartition?.init(id, request) ?? { errorCode }
   }
 
   /** `connectedAtMs` is when the client's connection was accepted. */
   async add(id: string, request: AddPartitions, connectedAtMs: number): Promise<TransitionResult> {
-    const { shard, errorCode } = this.#route(id)
-    return shard?.add(id, request, connectedAtMs) ?? { errorCode }
+    const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
+    return statePartition?.add(id, request, connectedAtMs) ?? { errorCode }
   }
 
   async verify(id: string, request: ProducerInPartition): Promise<TransitionResult> {
-    const { shard, errorCode } = this.#route(id)
-    return shard?.verify(id, request) ?? { errorCode }
+    const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
+    return statePartition?.verify(id, request) ?? { errorCode }
   }
 
   async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
-    const { shard, errorCode } = this.#route(id)
-    return shard?.end(id, request, connectedAtMs) ?? { errorCode }
+    const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
+    return statePartition?.end(id, request, connectedAtMs) ?? { errorCode }
   }
 
   async describe(id: string): Promise<TransactionMetadata | ErrorCode> {
-    const { shard, errorCode } = this.#route(id)
-    if (shard === undefined) return errorCode
-    const error = (await shard.confirm()) || shard.unavailable
+    const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
+    if (statePartition === undefined) return errorCode
+    const error = (await statePartition.confirm()) || statePartition.unavailable
     if (error !== ErrorCode.NONE) return error
-    return shard.describe(id) ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+    return statePartition.describe(id) ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
   }
 
   /**
@@ -160,11 +162,11 @@ export class TransactionCoordinator implements TransactionJoinPort {
    */
   async list(): Promise<TransactionRow[] | ErrorCode> {
     const led = [...this.#router.all()].filter(({ unavailable }) => unavailable !== ErrorCode.NOT_COORDINATOR)
-    const confirmed = await Promise.all(led.map((shard) => shard.confirm()))
+    const confirmed = await Promise.all(led.map((statePartition) => statePartition.confirm()))
     const errors = [...confirmed, ...led.map(({ unavailable }) => unavailable)]
     // Admin clients retry ListTransactions on this error only.
     if (errors.some((error) => error !== ErrorCode.NONE)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-    return led.flatMap((shard) => [...shard.rows()])
+    return led.flatMap((statePartition) => [...statePartition.rows()])
   }
 
   /**
@@ -182,7 +184,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
       .find(({ producerId }) => producerId === open.producerId)
     const [verdict] = await this.#inquiries.ask([open], true)
     if (verdict === ErrorCode.NONE || verdict === ErrorCode.INVALID_TXN_STATE) return verdict
-    if (verdict === undefined || !isNotHeld(verdict)) return ErrorCode.REQUEST_TIMED_OUT
+    if (verdict === undefined || !isOrphanVerdict(verdict)) return ErrorCode.REQUEST_TIMED_OUT
     if (transaction?.producerEpoch === open.producerEpoch && participant?.isReadOnly === false) {
       return this.#orphans.abort(participant, transaction)
     }
@@ -207,12 +209,12 @@ export class TransactionCoordinator implements TransactionJoinPort {
 
   /** Like `checkOrphans`, but only for the partitions that this node leads. */
   checkLocalOrphans(): void {
-    this.#orphans.hurry()
+    this.#orphans.checkNow()
   }
 
   #route(id: string): Route<TransactionPartition> {
     if (isValidTransactionalId(id)) return this.#router.route(id)
-    return { shard: undefined, errorCode: ErrorCode.INVALID_REQUEST }
+    return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_REQUEST }
   }
 
   #serving(): TransactionPartition[] {

@@ -10,15 +10,15 @@ import type { TransactionPartition } from './transaction-partition.ts'
 import type { ProducerInPartition } from './transitions.ts'
 
 export interface TransactionInquiriesOptions {
-  readonly cluster: Pick<TransactionCluster, 'shardCount' | 'coordinatorOf' | 'caughtUp'>
+  readonly cluster: Pick<TransactionCluster, 'statePartitionCount' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
-  readonly shardAt: (partition: number) => TransactionPartition | undefined
+  readonly partitionAt: (partition: number) => TransactionPartition | undefined
 }
 
 const NOT_FOUND: number = ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
 
 /** Whether a verdict proves that no coordinator will ever end the transaction. */
-export function isNotHeld(verdict: number): boolean {
+export function isOrphanVerdict(verdict: number): boolean {
   return verdict === NOT_FOUND || verdict === ErrorCode.INVALID_PRODUCER_EPOCH
 }
 
@@ -28,7 +28,7 @@ export class TransactionInquiries {
 
   constructor(options: TransactionInquiriesOptions) {
     this.#options = options
-    this.#send = options.rpcs.open(INQUIRY_RPC, (items) => items.map((item) => this.#answer(item)))
+    this.#send = options.rpcs.open(INQUIRY_RPC, (items) => items.map((item) => this.#handleInquiry(item)))
   }
 
   /**
@@ -38,38 +38,40 @@ export class TransactionInquiries {
   async ask(transactions: readonly ProducerInPartition[], abort = false): Promise<number[]> {
     const { cluster } = this.#options
     // A restored cluster may have open transactions and no `__transaction_state`.
-    const isKnown = cluster.shardCount() !== undefined || (await cluster.caughtUp())
-    const shardsByNode = new Map<NodeId | undefined, number[]>()
-    for (let shard = 0; shard < (cluster.shardCount() ?? 0); shard++) {
-      const node = cluster.coordinatorOf(shard)
-      shardsByNode.set(node, [...(shardsByNode.get(node) ?? []), shard])
+    const isKnown = cluster.statePartitionCount() !== undefined || (await cluster.caughtUp())
+    const partitionsByNode = new Map<NodeId | undefined, number[]>()
+    for (let statePartition = 0; statePartition < (cluster.statePartitionCount() ?? 0); statePartition++) {
+      const node = cluster.coordinatorOf(statePartition)
+      partitionsByNode.set(node, [...(partitionsByNode.get(node) ?? []), statePartition])
     }
     const results = await Promise.all(
-      Array.from(shardsByNode, async ([node, shards]) =>
-        node === undefined ? INQUIRY_RPC.unknown : this.#send(node, { shards, abort, transactions }),
+      Array.from(partitionsByNode, async ([node, statePartitions]) =>
+        node === undefined ? INQUIRY_RPC.unknown : this.#send(node, { shards: statePartitions, abort, transactions }),
       ),
     )
     const isComplete = isKnown && results.every(({ errorCode }) => errorCode === ErrorCode.NONE)
     return transactions.map((_, i) => {
       const verdict = combined(results.map(({ verdicts }) => verdicts[i] ?? NOT_FOUND))
-      return isComplete || !isNotHeld(verdict) ? verdict : ErrorCode.COORDINATOR_NOT_AVAILABLE
+      return isComplete || !isOrphanVerdict(verdict) ? verdict : ErrorCode.COORDINATOR_NOT_AVAILABLE
     })
   }
 
-  async #answer(inquiry: TransactionInquiry): Promise<TransactionInquiryResult> {
-    const local = inquiry.shards.flatMap((partition) => this.#options.shardAt(partition) ?? [])
-    const confirmations = await Promise.all(local.map((shard) => shard.confirm()))
-    const shards = local.filter(
+  async #handleInquiry(inquiry: TransactionInquiry): Promise<TransactionInquiryResult> {
+    const local = inquiry.shards.flatMap((partition) => this.#options.partitionAt(partition) ?? [])
+    const confirmations = await Promise.all(local.map((statePartition) => statePartition.confirm()))
+    const statePartitions = local.filter(
       ({ unavailable }, i) => confirmations[i] === ErrorCode.NONE && unavailable === ErrorCode.NONE,
     )
     const verdicts = inquiry.abort
       ? await Promise.all(
           inquiry.transactions.map(async (open) =>
-            combined(await Promise.all(shards.map((shard) => shard.abort(open)))),
+            combined(await Promise.all(statePartitions.map((statePartition) => statePartition.abort(open)))),
           ),
         )
-      : inquiry.transactions.map((open) => combined(shards.map((shard) => shard.inquire(open))))
-    const isComplete = shards.length === inquiry.shards.length
+      : inquiry.transactions.map((open) =>
+          combined(statePartitions.map((statePartition) => statePartition.inquire(open))),
+        )
+    const isComplete = statePartitions.length === inquiry.shards.length
     return { errorCode: isComplete ? ErrorCode.NONE : ErrorCode.NOT_COORDINATOR, verdicts }
   }
 }
@@ -77,6 +79,8 @@ export class TransactionInquiries {
 /** Combines the coordinators' verdicts, preferring that of the one that holds the transaction. */
 function combined(verdicts: readonly number[]): number {
   return (
-    verdicts.find((verdict) => !isNotHeld(verdict)) ?? verdicts.find((verdict) => verdict !== NOT_FOUND) ?? NOT_FOUND
+    verdicts.find((verdict) => !isOrphanVerdict(verdict)) ??
+    verdicts.find((verdict) => verdict !== NOT_FOUND) ??
+    NOT_FOUND
   )
 }

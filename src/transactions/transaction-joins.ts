@@ -17,7 +17,7 @@ import type { TransactionPartition } from './transaction-partition.ts'
 import type { TransitionResult } from './transition-queue.ts'
 
 export interface TransactionJoinsOptions {
-  readonly cluster: Pick<TransactionCluster, 'shardCount' | 'shardOf' | 'coordinatorOf' | 'caughtUp'>
+  readonly cluster: Pick<TransactionCluster, 'statePartitionCount' | 'statePartitionOf' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
   readonly route: (transactionalId: string) => Route<TransactionPartition>
 }
@@ -36,7 +36,7 @@ export class TransactionJoins implements TransactionJoinPort {
 
   constructor(options: TransactionJoinsOptions) {
     this.#options = options
-    this.#send = options.rpcs.open(JOIN_RPC, (joins) => this.#answer(joins))
+    this.#send = options.rpcs.open(JOIN_RPC, (joins) => this.#handleJoins(joins))
   }
 
   async join(join: TransactionJoin): Promise<TransactionJoinResult> {
@@ -45,12 +45,12 @@ export class TransactionJoins implements TransactionJoinPort {
     if (!isValidTransactionalId(transactionalId) || !Number.isSafeInteger(producerId)) {
       return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
     }
-    if (cluster.shardCount() === undefined && !(await cluster.caughtUp())) {
+    if (cluster.statePartitionCount() === undefined && !(await cluster.caughtUp())) {
       return refused(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     }
-    const shardCount = cluster.shardCount()
-    if (shardCount === undefined) return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
-    const node = cluster.coordinatorOf(cluster.shardOf(transactionalId, shardCount))
+    const partitionCount = cluster.statePartitionCount()
+    if (partitionCount === undefined) return refused(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+    const node = cluster.coordinatorOf(cluster.statePartitionOf(transactionalId, partitionCount))
     if (node === undefined) return refused(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     const { errorCode, position } = await this.#send(node, join)
     if (errorCode === ErrorCode.NONE) return { kind: 'joined', position }
@@ -58,7 +58,7 @@ export class TransactionJoins implements TransactionJoinPort {
   }
 
   /** Handles a batch of joins. All partitions that one producer adds share a single transition. */
-  #answer(joins: readonly TransactionJoin[]): Promise<JoinRpcResult>[] {
+  #handleJoins(joins: readonly TransactionJoin[]): Promise<JoinRpcResult>[] {
     const added = new Map<TransactionJoin, Promise<JoinRpcResult>>()
     const byProducer = Map.groupBy(
       joins.filter(({ verifyOnly }) => !verifyOnly),
@@ -68,24 +68,27 @@ export class TransactionJoins implements TransactionJoinPort {
       const { transactionalId, producerId, producerEpoch } = group[0]!
       const partitions = packPartitions(group.map(({ topic, partition }) => [topic, [partition]]))
       const topicIds = group.map(({ topicId }) => topicId)
-      const result = this.#onShard(transactionalId, (shard) =>
-        shard.add(transactionalId, { producerId, producerEpoch, partitions, topicIds, clientVersion: 2 }),
+      const result = this.#onStatePartition(transactionalId, (statePartition) =>
+        statePartition.add(transactionalId, { producerId, producerEpoch, partitions, topicIds, clientVersion: 2 }),
       )
       for (const join of group) added.set(join, result)
     }
     return joins.map(
       (join) =>
-        added.get(join) ?? this.#onShard(join.transactionalId, (shard) => shard.verify(join.transactionalId, join)),
+        added.get(join) ??
+        this.#onStatePartition(join.transactionalId, (statePartition) =>
+          statePartition.verify(join.transactionalId, join),
+        ),
     )
   }
 
-  async #onShard(
+  async #onStatePartition(
     transactionalId: string,
-    act: (shard: TransactionPartition) => Promise<TransitionResult>,
+    act: (statePartition: TransactionPartition) => Promise<TransitionResult>,
   ): Promise<JoinRpcResult> {
-    const { shard } = this.#options.route(transactionalId)
-    if (shard === undefined) return JOIN_RPC.unknown
-    const { errorCode, position } = await act(shard)
+    const { coordinatorPartition: statePartition } = this.#options.route(transactionalId)
+    if (statePartition === undefined) return JOIN_RPC.unknown
+    const { errorCode, position } = await act(statePartition)
     return position === undefined ? JOIN_RPC.unknown : { errorCode, position }
   }
 }

@@ -1,6 +1,6 @@
 // The metrics of the transactions that this node coordinates.
 
-import { SECONDS } from '../base/metrics/buckets.ts'
+import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
 import type { Counter, Metrics } from '../base/metrics/registry.ts'
 
@@ -62,7 +62,7 @@ export function declareTransactionMetrics(
         name: 'chronik_transaction_markers_seconds',
         help: 'Time from the decision of a transaction until all of its markers are committed',
       },
-      SECONDS,
+      SECONDS_BUCKETS,
     ),
   }
 }

@@ -9,7 +9,7 @@ import { Turns } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { shortened } from '../security/audit.ts'
+import { truncateForAudit } from '../security/audit.ts'
 import type { MarkerRound, MarkerSender } from './marker-sender.ts'
 import { packPartitions, unpackPartitions } from './partition-set.ts'
 import type { RetryClock } from './retry-clock.ts'
@@ -63,7 +63,7 @@ const STEPS_PER_ROW = 0.05
 export class TransactionPartition {
   readonly #options: TransactionPartitionOptions
   readonly #table: TransactionTable
-  readonly #shard: CoordinatorPartition<TransactionRecord>
+  readonly #partition: CoordinatorPartition<TransactionRecord>
   readonly #queue: TransitionQueue
   /** The prepared transactions that this node is completing, by transactional id. */
   readonly #rounds = new Map<string, MarkerRound>()
@@ -74,7 +74,7 @@ export class TransactionPartition {
     const { env, log, nextProducerId } = options
     this.#options = options
     this.#table = new TransactionTable(env.clock)
-    this.#shard = new CoordinatorPartition<TransactionRecord>({
+    this.#partition = new CoordinatorPartition<TransactionRecord>({
       env,
       log,
       commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
@@ -91,22 +91,22 @@ export class TransactionPartition {
         },
       },
     })
-    const parts = { shard: this.#shard, table: this.#table }
+    const parts = { shard: this.#partition, table: this.#table }
     this.#queue = new TransitionQueue({ clock: env.clock, log, nextProducerId, ...parts })
-    this.#shard.start()
+    this.#partition.start()
   }
 
   close(): void {
-    this.#shard.close()
+    this.#partition.close()
   }
 
   get unavailable(): ErrorCode {
-    return this.#shard.unavailable
+    return this.#partition.unavailable
   }
 
   /** NONE if this node is the coordinator and its table is not stale (law R9). */
   confirm(): Promise<ErrorCode> {
-    return this.#shard.confirm()
+    return this.#partition.confirm()
   }
 
   get weight(): number {
@@ -218,7 +218,7 @@ export class TransactionPartition {
 
   #apply(record: TransactionRecord, offset: number): void {
     const row = this.#table.apply(record, offset)
-    if (this.#shard.serving === undefined) return
+    if (this.#partition.serving === undefined) return
     const id = record.transactionalId
     this.#rounds.delete(id)
     if (row === undefined || isPrepared(row.metadata)) this.#connectedAtMs.delete(id)
@@ -260,7 +260,7 @@ export class TransactionPartition {
         producerEpoch: metadata.producerEpoch,
         committed: metadata.state === 'PrepareCommit',
         transactionVersion: metadata.clientVersion === 2 ? 2 : 1,
-        position: { coordinatorEpoch: this.#shard.serving ?? -1, offset },
+        position: { coordinatorEpoch: this.#partition.serving ?? -1, offset },
       },
       topicIds: metadata.topicIds,
       remaining: new Set(targets),
@@ -288,17 +288,17 @@ export class TransactionPartition {
     rows: () => Iterable<TransactionRow>,
     visit: (row: TransactionRow) => Promise<unknown> | undefined,
   ): void {
-    const epoch = this.#shard.serving
+    const epoch = this.#partition.serving
     const scan = async (): Promise<void> => {
       const turns = new Turns(this.#options.env.timers)
       // Iterate over a copy, because a rewritten row moves to the end of its map.
       for (const row of Array.from(rows())) {
         await turns.take(visit(row) === undefined ? STEPS_PER_ROW : 1)
-        if (this.#shard.serving !== epoch) return
+        if (this.#partition.serving !== epoch) return
       }
-      this.#shard.after(intervalMs(), () => void scan())
+      this.#partition.after(intervalMs(), () => void scan())
     }
-    this.#shard.after(intervalMs(), () => void scan())
+    this.#partition.after(intervalMs(), () => void scan())
   }
 
   #abortIfTimedOut(row: TransactionRow): Promise<void> | undefined {
@@ -314,7 +314,7 @@ export class TransactionPartition {
       if (wrote !== true) return undefined
       const { metrics, seldomLog } = this.#options
       metrics.forcedAborts.timeout.add()
-      const id = shortened(transactionalId)
+      const id = truncateForAudit(transactionalId)
       const fields = { transactionalId: id, producerId, producerEpoch, timeoutMs }
       return seldomLog.write('info', id, 'aborted a transaction that timed out', fields)
     })

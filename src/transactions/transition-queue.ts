@@ -12,10 +12,13 @@ import type { CoordinatorPosition } from '../replicated-log/transaction-ports.ts
 import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 import type { TransactionTable } from './transaction-table.ts'
-import type { Transition, TransitionContext } from './transitions.ts'
+import type { TransactionTransition, TransitionContext } from './transitions.ts'
 
 /** Decides a command's transition. It may be called several times, and only the last result is used. */
-export type DecideTransition = (current: TransactionMetadata | undefined, context: TransitionContext) => Transition
+export type DecideTransition = (
+  current: TransactionMetadata | undefined,
+  context: TransitionContext,
+) => TransactionTransition
 
 export interface TransitionResult {
   readonly errorCode: ErrorCode
@@ -29,7 +32,7 @@ export interface TransitionResult {
 export interface TransitionQueueOptions {
   readonly clock: Clock
   readonly log: Pick<ReplicatedLog, 'readBarrier'>
-  readonly shard: CoordinatorPartition<TransactionRecord>
+  readonly coordinatorPartition: CoordinatorPartition<TransactionRecord>
   readonly table: TransactionTable
   /** Resolves to undefined if no producer id is available right now. */
   readonly nextProducerId: () => Promise<number | undefined>
@@ -44,7 +47,7 @@ interface Command {
 
 interface Decided {
   readonly command: Command
-  readonly transition: Extract<Transition, { kind: 'respond' }>
+  readonly transition: Extract<TransactionTransition, { kind: 'respond' }>
 }
 
 /** The queue of one transactional id. It exists while the id has commands waiting or a write in flight. */
@@ -96,9 +99,10 @@ export class TransitionQueue {
     asked: Pick<Command, 'decide' | 'freshProducerId'>,
     first: boolean,
   ): Promise<TransitionResult | 'needs-producer-id'> {
-    const { shard, clock } = this.#options
+    const { coordinatorPartition, clock } = this.#options
     return new Promise((resolve) => {
-      if (shard.unavailable !== ErrorCode.NONE) return resolve({ errorCode: shard.unavailable })
+      if (coordinatorPartition.unavailable !== ErrorCode.NONE)
+        return resolve({ errorCode: coordinatorPartition.unavailable })
       const lane = getOrInsert(this.#lanes, id, () => ({ waiting: [], writtenOffset: -1, isScheduled: false }))
       const command = { ...asked, deadlineMs: clock.monotonicMs() + WAIT_MS_MAX, resolve }
       if (first) lane.waiting.unshift(command)
@@ -115,13 +119,13 @@ export class TransitionQueue {
   }
 
   #run(id: string, lane: Lane): void {
-    const { shard, table } = this.#options
-    const coordinatorEpoch = shard.serving
+    const { coordinatorPartition, table } = this.#options
+    const coordinatorEpoch = coordinatorPartition.serving
     if (coordinatorEpoch === undefined || this.#lanes.get(id) !== lane) return
     if (table.lastOffset < lane.writtenOffset) return
     const { records, decided } = this.#decide(id, lane)
     if (records.length > 0) {
-      const write = shard.append(records)
+      const write = coordinatorPartition.append(records)
       const offset = write.baseOffset + records.length - 1
       void write.settled.then((error) => respond(decided, error, { coordinatorEpoch, offset }))
       // If the append was rejected, the next sweep runs the lane again.
@@ -134,7 +138,7 @@ export class TransitionQueue {
     if (decided.length === 0) return
     const position = { coordinatorEpoch, offset: table.get(id)?.offset ?? -1 }
     void this.#options.log.readBarrier().then((outcome) => {
-      const isDeposed = shard.serving !== coordinatorEpoch
+      const isDeposed = coordinatorPartition.serving !== coordinatorEpoch
       const error = isDeposed ? ErrorCode.NOT_COORDINATOR : outcomeErrorCode(outcome)
       return respond(decided, error, position)
     })
@@ -169,7 +173,7 @@ export class TransitionQueue {
   #sweepLater(): void {
     if (this.#isSweeping) return
     this.#isSweeping = true
-    this.#options.shard.after(SWEEP_MS, () => {
+    this.#options.coordinatorPartition.after(SWEEP_MS, () => {
       this.#isSweeping = false
       this.#sweep()
       if (this.#lanes.size > 0) this.#sweepLater()

@@ -12,7 +12,7 @@ import {
   decideInit,
   decideVerify,
   PRODUCER_EPOCH_MAX as MAX,
-  type Transition,
+  type TransactionTransition,
   type TransitionContext,
 } from './transitions.ts'
 
@@ -39,7 +39,7 @@ class Machine {
   complete = () => this.#step(() => decideComplete(this.current!, 1))
 
   /** Returns the producer id and epoch to continue with, `wait`, or the error name. */
-  #step(decide: (context: TransitionContext) => Transition): string {
+  #step(decide: (context: TransitionContext) => TransactionTransition): string {
     let step = decide({ nowMs: 1, freshProducerId: undefined })
     if (step.kind === 'needs-producer-id') step = decide({ nowMs: 1, freshProducerId: ++this.#producerIds })
     assert.ok(step.kind !== 'needs-producer-id')

@@ -23,7 +23,7 @@ export interface TransitionContext {
 }
 
 /** The outcome of a decision. `next`, if present, is written first; null writes a tombstone. */
-export type Transition =
+export type TransactionTransition =
   | {
       readonly kind: 'respond'
       readonly errorCode: ErrorCode
@@ -38,12 +38,12 @@ export type Transition =
 
 type Current = TransactionMetadata | undefined
 
-const WAIT: Transition = { kind: 'wait' }
-const NEEDS_PRODUCER_ID: Transition = { kind: 'needs-producer-id' }
+const WAIT: TransactionTransition = { kind: 'wait' }
+const NEEDS_PRODUCER_ID: TransactionTransition = { kind: 'needs-producer-id' }
 
-export const respondWith = (errorCode: ErrorCode): Transition => ({ kind: 'respond', errorCode })
+export const respondWith = (errorCode: ErrorCode): TransactionTransition => ({ kind: 'respond', errorCode })
 
-const write = (next: TransactionMetadata): Transition => ({
+const write = (next: TransactionMetadata): TransactionTransition => ({
   kind: 'respond',
   errorCode: ErrorCode.NONE,
   producer: continuingProducer(next),
@@ -63,9 +63,9 @@ export function decideInit(
   current: Current,
   { timeoutMs, expected }: InitTransactions,
   context: TransitionContext,
-): Transition {
+): TransactionTransition {
   const { nowMs, freshProducerId } = context
-  const empty = (producer: ProducerIdAndEpoch, previousProducerId: number): Transition =>
+  const empty = (producer: ProducerIdAndEpoch, previousProducerId: number): TransactionTransition =>
     write({
       state: 'Empty',
       producerId: producer.producerId,
@@ -80,7 +80,7 @@ export function decideInit(
       updatedMs: nowMs,
       clientVersion: current?.clientVersion ?? 0,
     })
-  const withFreshId = (): Transition =>
+  const withFreshId = (): TransactionTransition =>
     freshProducerId === undefined
       ? NEEDS_PRODUCER_ID
       : empty({ producerId: freshProducerId, producerEpoch: 0 }, current?.producerId ?? -1)
@@ -114,7 +114,7 @@ export function decideAdd(
   current: Current,
   request: AddPartitions,
   { nowMs, partitionsMax }: { readonly nowMs: number; readonly partitionsMax: number },
-): Transition {
+): TransactionTransition {
   if (current !== undefined && isPrepared(current)) return WAIT
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isOngoing = current.state === 'Ongoing'
@@ -152,7 +152,7 @@ export interface VerifyPartition extends ProducerInPartition {
  * Verifies that the partition is in the transaction. Never waits, because a batch that arrives while its transaction ends must not
  * slip into the next one. Writes only if the topic was recreated after the partition was added, to record the new topic id.
  */
-export function decideVerify(current: Current, request: VerifyPartition, partitionsMax: number): Transition {
+export function decideVerify(current: Current, request: VerifyPartition, partitionsMax: number): TransactionTransition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isPart = current.state === 'Ongoing' && hasPartition(current.partitions, request.topic, request.partition)
   const topicIds = withTopicIds(current, [request.topicId ?? ZERO_UUID])
@@ -167,7 +167,11 @@ export interface EndTransaction extends ProducerIdAndEpoch {
   readonly clientVersion: 0 | 2
 }
 
-export function decideEnd(current: Current, request: EndTransaction, context: TransitionContext): Transition {
+export function decideEnd(
+  current: Current,
+  request: EndTransaction,
+  context: TransitionContext,
+): TransactionTransition {
   if (current === undefined) return notCurrent(current, request)
   const { committed, clientVersion } = request
   const state = committed ? 'PrepareCommit' : 'PrepareAbort'
@@ -204,14 +208,14 @@ export function decideForcedAbort(
   current: TransactionMetadata,
   fences: boolean,
   context: TransitionContext,
-): Transition {
+): TransactionTransition {
   assert(current.state === 'Ongoing', 'only an undecided transaction can be aborted')
   const next = prepareWithBump(current, 'PrepareAbort', fences, context)
   return next === undefined ? NEEDS_PRODUCER_ID : write(next)
 }
 
 /** Completes a prepared transaction, once all of its markers are committed. */
-export function decideComplete(current: TransactionMetadata, nowMs: number): Transition {
+export function decideComplete(current: TransactionMetadata, nowMs: number): TransactionTransition {
   assert(isPrepared(current), 'only a decided transaction can be completed')
   const rotates = current.nextProducerId !== -1
   return write({
@@ -292,7 +296,7 @@ function continuingProducer(metadata: TransactionMetadata): ProducerIdAndEpoch {
   return nextProducerId === -1 ? { producerId, producerEpoch } : { producerId: nextProducerId, producerEpoch: 0 }
 }
 
-function notCurrent(current: Current, { producerId }: ProducerIdAndEpoch): Transition {
+function notCurrent(current: Current, { producerId }: ProducerIdAndEpoch): TransactionTransition {
   const isKnown = producerId >= 0 && (producerId === current?.producerId || producerId === current?.previousProducerId)
   return respondWith(isKnown ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_PRODUCER_ID_MAPPING)
 }

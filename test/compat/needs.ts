@@ -2,16 +2,16 @@
 
 import path from 'node:path'
 import { goProgram, javaClasses } from '../../harness/install/compile.ts'
-import { type Need, provide, whyFailed } from '../../harness/install/provide.ts'
+import { type ToolDependency, provide, whyFailed } from '../../harness/install/provide.ts'
 
-export type SuiteNeed = Need | 'go' | 's3-server'
+export type SuiteDependency = ToolDependency | 'go' | 's3-server'
 
 export const javaClients = javaClasses('classes', path.join(import.meta.dirname, 'clients/java'))
 export const goClients = goProgram('go', path.join(import.meta.dirname, 'clients/go'))
 export const s3Server = goProgram('s3-server', path.join(import.meta.dirname, 's3-server'))
 
 /** Installs or builds a dependency. Returns undefined on success, or the reason for the failure. */
-export async function provideForSuite(need: SuiteNeed): Promise<string | undefined> {
+export async function provideForSuite(need: SuiteDependency): Promise<string | undefined> {
   if (need === 'go') return whyFailed(goClients.build())
   if (need === 's3-server') return whyFailed(s3Server.build())
   return (await provide(need)) ?? (need === 'java' ? whyFailed(javaClients.build()) : undefined)

@@ -12,12 +12,12 @@ import path from 'node:path'
 import { commandLine } from '../../harness/command-line.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { supportedApis, serverOf } from '../../harness/kafka/kafka-server.ts'
-import { clientNames, clientNeeds, Context, type Suite, type Test } from './suite.ts'
+import { clientNames, clientDependencies, SuiteContext, type Suite, type Test } from './suite.ts'
 import { suites } from './suites.ts'
 import { compactionSuite } from './suites/compaction.ts'
 import { groupsSuite } from './suites/groups.ts'
 import { packagesSuite } from './suites/packages.ts'
-import { provideForSuite, type SuiteNeed } from './needs.ts'
+import { provideForSuite, type SuiteDependency } from './needs.ts'
 
 const { values: options, positionals } = commandLine(import.meta.filename, {
   allowPositionals: true,
@@ -71,8 +71,8 @@ async function main(): Promise<number> {
   mkdirSync(directory, { recursive: true })
   const port = options.port === undefined ? await freePorts(2) : Number(options.port)
   const server = serverOf(options.server, { directory: path.join(directory, 'server'), port })
-  const available = clientNames.filter((name) => clientNeeds[name].every((need) => !missing.has(need)))
-  const context = new Context(server, directory, available, {
+  const available = clientNames.filter((name) => clientDependencies[name].every((need) => !missing.has(need)))
+  const context = new SuiteContext(server, directory, available, {
     records: Number(options.records),
     portBase: options.port === undefined ? undefined : server.port + 2,
   })
@@ -92,12 +92,12 @@ async function main(): Promise<number> {
 }
 
 /** Installs the dependencies of the chosen suites, and returns those that are unavailable. */
-async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<SuiteNeed>> {
+async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<SuiteDependency>> {
   const wanted = new Set(chosen.flatMap((suite) => suite.needs))
   if ([groupsSuite, packagesSuite, compactionSuite].some((suite) => chosen.includes(suite)))
-    for (const name of clientNames) for (const need of clientNeeds[name]) wanted.add(need)
+    for (const name of clientNames) for (const need of clientDependencies[name]) wanted.add(need)
   if (options.server === 'kafka') wanted.add('java')
-  const missing = new Set<SuiteNeed>()
+  const missing = new Set<SuiteDependency>()
   for (const need of wanted) {
     const why = await provideForSuite(need)
     if (why === undefined) continue
@@ -107,7 +107,7 @@ async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<Suit
   return missing
 }
 
-async function runSuite(suite: Suite, context: Context, tally: Tally): Promise<void> {
+async function runSuite(suite: Suite, context: SuiteContext, tally: Tally): Promise<void> {
   const startedMs = Date.now()
   const apis = await supportedApis(context.server.port)
   let tests: readonly Test[]
@@ -129,7 +129,7 @@ async function runSuite(suite: Suite, context: Context, tally: Tally): Promise<v
   console.log(`        ${suite.name} took ${((Date.now() - startedMs) / 1000).toFixed(1)} s`)
 }
 
-async function runTest(line: string, test: Test, context: Context, tally: Tally): Promise<void> {
+async function runTest(line: string, test: Test, context: SuiteContext, tally: Tally): Promise<void> {
   const startedMs = Date.now()
   const timeoutMs = test.timeoutMs ?? 60_000
   let timer: NodeJS.Timeout | undefined

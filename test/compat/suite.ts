@@ -9,7 +9,7 @@ import { HostClient, JavaClient, type Client } from './client.ts'
 import { KcatClient } from './kcat.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import type { Server } from '../../src/chaos/processes/server.ts'
-import { javaClients, type SuiteNeed } from './needs.ts'
+import { javaClients, type SuiteDependency } from './needs.ts'
 
 export interface Test {
   readonly name: string
@@ -22,8 +22,8 @@ export interface Test {
 
 export interface Suite {
   readonly name: string
-  readonly needs: readonly SuiteNeed[]
-  tests(context: Context): Promise<readonly Test[]> | readonly Test[]
+  readonly needs: readonly SuiteDependency[]
+  tests(context: SuiteContext): Promise<readonly Test[]> | readonly Test[]
 }
 
 export type ClientName = 'kcat' | 'confluent' | 'kafka-python' | 'kafkajs' | 'platformatic' | 'java'
@@ -37,7 +37,7 @@ export const clientNames: readonly ClientName[] = [
 ]
 
 /** The programs that must be installed for each client. The npm clients need none. */
-export const clientNeeds: Readonly<Record<ClientName, readonly SuiteNeed[]>> = {
+export const clientDependencies: Readonly<Record<ClientName, readonly SuiteDependency[]>> = {
   kcat: ['kcat'],
   confluent: ['confluent'],
   'kafka-python': ['kafka-python'],
@@ -46,19 +46,19 @@ export const clientNeeds: Readonly<Record<ClientName, readonly SuiteNeed[]>> = {
   java: ['java'],
 }
 
-export interface ContextOptions {
+export interface SuiteContextOptions {
   readonly records: number
   /** The first port for servers that suites start themselves. If undefined, any free ports are used. */
   readonly portBase: number | undefined
 }
 
 /** The shared state of a run: the server, the clients started so far, and a working directory. */
-export class Context {
+export class SuiteContext {
   readonly server: Server
   readonly directory: string
   /** The clients that are available on this machine. */
   readonly available: readonly ClientName[]
-  readonly options: ContextOptions
+  readonly options: SuiteContextOptions
   private readonly clients = new Map<ClientName, Client>()
   private readonly endings: (() => Promise<void>)[] = []
   private readonly stamp: string
@@ -66,7 +66,7 @@ export class Context {
   private portsTaken = 0
   private atSuiteEnd: (() => Promise<unknown>)[] = []
 
-  constructor(server: Server, directory: string, available: readonly ClientName[], options: ContextOptions) {
+  constructor(server: Server, directory: string, available: readonly ClientName[], options: SuiteContextOptions) {
     this.server = server
     this.directory = directory
     this.available = available

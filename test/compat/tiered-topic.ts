@@ -3,14 +3,14 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
 import { waitFor } from '../../harness/wait.ts'
-import { ClusterProcesses, PORTS } from '../../src/chaos/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../src/chaos/processes/nodes.ts'
 import { findDirectory } from '../../src/chaos/processes/server.ts'
 import type { Client, PartitionDigest } from './client.ts'
 import { check } from './clients/host.ts'
 import type { KcatClient } from './kcat.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from './object-server.ts'
 import { expectedDigests, packageIndex } from './packages.ts'
-import { type ClientName, type Context, startClient } from './suite.ts'
+import { type ClientName, type SuiteContext, startClient } from './suite.ts'
 
 const PARTITIONS = 2
 const BUCKET = 'records'
@@ -28,13 +28,13 @@ export class TieredTopic {
   readonly topic: string
   readonly cluster: ClusterProcesses
   readonly objects: ObjectServer
-  readonly #context: Context
+  readonly #context: SuiteContext
   readonly #clients = new Map<ClientName, Client>()
   /** The digests that consumers must compute. */
   expected: readonly PartitionDigest[] = []
 
-  static async start(context: Context): Promise<TieredTopic> {
-    const tiered = new TieredTopic(context, await context.freePorts(PORTS + 1))
+  static async start(context: SuiteContext): Promise<TieredTopic> {
+    const tiered = new TieredTopic(context, await context.freePorts(PORTS_PER_CLUSTER + 1))
     try {
       await tiered.#open()
     } catch (error) {
@@ -44,12 +44,12 @@ export class TieredTopic {
     return tiered
   }
 
-  private constructor(context: Context, portBase: number) {
+  private constructor(context: SuiteContext, portBase: number) {
     this.#context = context
     this.topic = context.topic('tiered')
     const directory = path.join(context.directory, 'tiered')
     mkdirSync(directory, { recursive: true })
-    const port = portBase + PORTS
+    const port = portBase + PORTS_PER_CLUSTER
     this.objects = new ObjectServer({ directory: path.join(directory, 'objects'), port })
     this.cluster = new ClusterProcesses({
       directory,

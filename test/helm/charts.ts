@@ -2,28 +2,28 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { type Finished, run } from '../../src/chaos/processes/process.ts'
+import { type FinishedProcess, run } from '../../src/chaos/processes/process.ts'
 import type { Release } from '../../harness/released/releases.ts'
-import type { Plane } from '../kubernetes/plane/plane.ts'
+import type { KubeTestCluster } from '../kubernetes/plane/plane.ts'
 import { releasedChart } from './released-chart.ts'
-import { type KubeObject, Rendered } from './rendered.ts'
-import { helm3, typeFiles } from './tools.ts'
+import { type KubeObject, RenderedChart } from './rendered.ts'
+import { helm3, crdFiles } from './tools.ts'
 
 export const chart = path.resolve(import.meta.dirname, '../../ops/helm/chronik')
 export const helmVersions = ['Helm 4', 'Helm 3'] as const
 export type HelmVersion = (typeof helmVersions)[number]
 
 export class Charts {
-  readonly #plane: Plane
+  readonly #plane: KubeTestCluster
   #files = 0
 
-  constructor(plane: Plane) {
+  constructor(plane: KubeTestCluster) {
     this.#plane = plane
   }
 
   /** Installs the CRDs of the Prometheus operator and cert-manager. */
   async addTypes(): Promise<void> {
-    const types = typeFiles.map((file) => {
+    const types = crdFiles.map((file) => {
       // Some CRD files are Helm templates, so drop their template lines.
       const lines = readFileSync(file, 'utf8').split('\n')
       return lines.filter((line) => !line.includes('{{')).join('\n')
@@ -42,7 +42,7 @@ export class Charts {
     return this.#plane.kubectl(args, input)
   }
 
-  helm(args: readonly string[], version: HelmVersion = 'Helm 4'): Promise<Finished> {
+  helm(args: readonly string[], version: HelmVersion = 'Helm 4'): Promise<FinishedProcess> {
     return run('helm', args, { env: this.environmentOf(version) })
   }
 
@@ -73,11 +73,11 @@ export class Charts {
   }
 
   /** Returns the objects after a server-side dry run, which rejects unknown fields and wrong types. */
-  async understood(manifests: string): Promise<Rendered> {
+  async understood(manifests: string): Promise<RenderedChart> {
     const args = ['apply', '-n', 'shop', '--dry-run=server', '--validate=strict', '-o', 'json']
     const answer = JSON.parse(await this.kubectl([...args, '-f', '-'], manifests)) as
       | KubeObject
       | { readonly kind: 'List'; readonly items: readonly KubeObject[] }
-    return Rendered.of('items' in answer ? answer.items : [answer])
+    return RenderedChart.of('items' in answer ? answer.items : [answer])
   }
 }

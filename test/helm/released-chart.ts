@@ -2,7 +2,7 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { extract } from '../../harness/released/checkout.ts'
+import { extractCommit } from '../../harness/released/checkout.ts'
 import { FIRST_RELEASE, type Release, RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 /** Extracts the chart under `directory` and returns its path. Version 0.1.0 had no chart, so it uses that of 0.2. */
@@ -10,6 +10,6 @@ export function releasedChart(directory: string, release: Release): string {
   const { version, commit } = release === FIRST_RELEASE ? RELEASE_0_2 : release
   const chart = path.join(directory, `chart-${version}`)
   mkdirSync(chart, { recursive: true })
-  extract(`${commit}:ops/helm/chronik`, chart)
+  extractCommit(`${commit}:ops/helm/chronik`, chart)
   return chart
 }

@@ -1,9 +1,9 @@
 // The chart's rendered objects as the API server accepted them, and the start options that a node would derive from them.
 
 import assert from 'node:assert/strict'
-import { gather } from '../../src/cli/options/gather.ts'
+import { mergeSettings } from '../../src/cli/options/gather.ts'
 import { type StartOptions, startOptions } from '../../src/cli/options/start.ts'
-import { tomlIn } from '../../src/cli/options/toml-file.ts'
+import { parseTomlFile } from '../../src/cli/options/toml-file.ts'
 
 interface Metadata {
   readonly name: string
@@ -59,7 +59,7 @@ interface PodTemplate {
   readonly spec: Pod
 }
 
-export class Rendered {
+export class RenderedChart {
   readonly #objects: readonly KubeObject[]
   /** The config file of each pod, by ordinal. */
   readonly #files: ReadonlyMap<number, unknown>
@@ -69,13 +69,13 @@ export class Rendered {
     this.#files = files
   }
 
-  static async of(objects: readonly KubeObject[]): Promise<Rendered> {
+  static async of(objects: readonly KubeObject[]): Promise<RenderedChart> {
     const files = new Map<number, unknown>()
     for (const [name, text] of objects.flatMap(({ data = {} }) => Object.entries(data))) {
       const number = /^node-(\d+)\.toml$/.exec(name)?.[1]
-      if (number !== undefined) files.set(Number(number), await tomlIn(name, text))
+      if (number !== undefined) files.set(Number(number), await parseTomlFile(name, text))
     }
-    return new Rendered(objects, files)
+    return new RenderedChart(objects, files)
   }
 
   kinds(): string[] {
@@ -114,7 +114,7 @@ export class Rendered {
     const { '--set': sets = [], ...others } = flags
     assert.ok(this.#files.has(index))
     return startOptions(
-      gather({
+      mergeSettings({
         flags: others,
         sets,
         environment,

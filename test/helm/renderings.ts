@@ -5,7 +5,7 @@ import { runOk } from '../../src/chaos/processes/process.ts'
 import { chart, type Charts, helmVersions } from './charts.ts'
 import type { ChartTest } from './run.ts'
 import * as scaling from './scaling-values.ts'
-import { accepted, refused } from './values.ts'
+import { acceptedValueCases, rejectedValueCases } from './values.ts'
 
 export function renderingTests(charts: Charts): readonly ChartTest[] {
   const render = (values: object) => [
@@ -20,7 +20,7 @@ export function renderingTests(charts: Charts): readonly ChartTest[] {
         assert.doesNotMatch(said, /WARNING|ERROR/)
       },
     })),
-    ...[...accepted, ...scaling.accepted].map(({ name, values, check }) => ({
+    ...[...acceptedValueCases, ...scaling.acceptedScalingCases].map(({ name, values, check }) => ({
       name,
       run: async () => {
         const manifests = await charts.helmOk(render(values))
@@ -30,7 +30,7 @@ export function renderingTests(charts: Charts): readonly ChartTest[] {
         assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
       },
     })),
-    ...[...refused, ...scaling.refused].flatMap(({ values, why }) =>
+    ...[...rejectedValueCases, ...scaling.rejectedScalingCases].flatMap(({ values, why }) =>
       helmVersions.map((version) => ({
         name: `${version} refuses ${JSON.stringify(values)}`,
         run: async () => {

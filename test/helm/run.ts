@@ -7,10 +7,15 @@
 // only without failures. If a requirement is missing, it prints the reason and exits with 77.
 
 import { commandLine } from '../../harness/command-line.ts'
-import { whyMissing } from '../../harness/released/checkout.ts'
+import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { installPrograms } from '../kubernetes/plane/install.ts'
-import { endOfWorld, interruptedCode, runInWorld, worldDirectory } from '../kubernetes/plane/namespaces.ts'
-import { startPlane } from '../kubernetes/plane/start.ts'
+import {
+  sandboxShutdownSignal,
+  interruptedCode,
+  runInSandbox,
+  sandboxDirectory,
+} from '../kubernetes/plane/namespaces.ts'
+import { startKubeTestCluster } from '../kubernetes/plane/start.ts'
 import { notRunnable } from '../../harness/not-runnable.ts'
 import { Charts } from './charts.ts'
 import { lifecycleTests } from './lifecycle.ts'
@@ -27,14 +32,14 @@ export interface ChartTest {
 const { values: options } = commandLine(import.meta.filename, { options: { only: { type: 'string', default: '' } } })
 
 async function main(): Promise<number> {
-  const why = whyMissing() ?? (await installPrograms()) ?? (await installTools())
+  const why = whyReleasesMissing() ?? (await installPrograms()) ?? (await installTools())
   if (why !== undefined) return notRunnable(why)
-  return runInWorld({ program: [import.meta.filename, '--only', options.only] })
+  return runInSandbox({ program: [import.meta.filename, '--only', options.only] })
 }
 
 async function inside(): Promise<number> {
-  endOfWorld().addEventListener('abort', () => process.exit(interruptedCode))
-  const plane = await startPlane({ zones: ['zone-a'] })
+  sandboxShutdownSignal().addEventListener('abort', () => process.exit(interruptedCode))
+  const plane = await startKubeTestCluster({ zones: ['zone-a'] })
   const charts = new Charts(plane)
   await charts.addTypes()
   const counts = { passed: 0, failed: 0 }
@@ -55,4 +60,4 @@ async function inside(): Promise<number> {
   return counts.failed === 0 && counts.passed > 0 ? 0 : 1
 }
 
-process.exit(await (worldDirectory() === undefined ? main() : inside()))
+process.exit(await (sandboxDirectory() === undefined ? main() : inside()))

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { clusterProblem, founderOf } from '../../src/server/cluster-options.ts'
-import type { Rendered } from './rendered.ts'
-import type { Accepted, Refused } from './values.ts'
+import type { RenderedChart } from './rendered.ts'
+import type { AcceptedValuesCase, RejectedValuesCase } from './values.ts'
 
 /** Values with an entry for each pod. */
-export const perPod = (nodes: number, hosts = ['a', 'b', 'c', 'd', 'e']) => ({
+export const perPodValues = (nodes: number, hosts = ['a', 'b', 'c', 'd', 'e']) => ({
   nodes,
   racks: ['x', 'y', 'z', 'x', 'y'].slice(0, nodes),
   outside: { type: 'LoadBalancer', hosts: hosts.slice(0, nodes) },
@@ -14,7 +14,7 @@ export const perPod = (nodes: number, hosts = ['a', 'b', 'c', 'd', 'e']) => ({
 })
 
 /** Returns the pod's node id if it is a founding member, or undefined if it joins later. */
-function founderIdOf(rendered: Rendered, pod: number): number | undefined {
+function founderIdOf(rendered: RenderedChart, pod: number): number | undefined {
   const { nodeId, cluster } = rendered.startOf(pod)
   assert.ok(cluster?.join !== undefined && nodeId === undefined)
   const { lostDirectory: _none, ...options } = cluster
@@ -28,13 +28,13 @@ interface Port {
 }
 
 /** The container ports that a Service's or a NetworkPolicy's ports lead to. */
-const targetsOf = ({ pod }: Rendered, ports: unknown): unknown[] =>
+const targetsOf = ({ pod }: RenderedChart, ports: unknown): unknown[] =>
   (ports as Port[]).map(
     ({ port, targetPort = port }) =>
       pod.containers[0]?.ports?.find((one) => [one.name, one.containerPort].includes(targetPort))?.containerPort,
   )
 
-export const accepted: readonly Accepted[] = [
+export const acceptedScalingCases: readonly AcceptedValuesCase[] = [
   ...[
     { nodes: 1, founders: 0, expected: 1 },
     { nodes: 4, founders: 0, expected: 3 },
@@ -44,7 +44,7 @@ export const accepted: readonly Accepted[] = [
   ].map(({ expected, ...values }) => ({
     name: `${JSON.stringify(values)}: ${expected} found the cluster, and the others join`,
     values,
-    check: (rendered: Rendered) => {
+    check: (rendered: RenderedChart) => {
       assert.equal(rendered.startOf(0).cluster?.peers?.length, expected)
       for (let pod = 0; pod < values.nodes; pod++) {
         assert.equal(founderIdOf(rendered, pod), pod < expected ? pod : undefined)
@@ -53,7 +53,7 @@ export const accepted: readonly Accepted[] = [
   })),
   {
     name: 'load balancers for nodes that are not added yet',
-    values: { outside: { ...perPod(3).outside, loadBalancers: 5 } },
+    values: { outside: { ...perPodValues(3).outside, loadBalancers: 5 } },
     check: (rendered) => {
       assert.equal(rendered.one('Service', 'log-outside-4').spec['type'], 'LoadBalancer')
       assert.equal(rendered.one('StatefulSet').spec['replicas'], 3)
@@ -66,7 +66,7 @@ export const accepted: readonly Accepted[] = [
   },
   {
     name: 'each shard is reachable through the Services and the network policy',
-    values: { ...perPod(3), shards: 3, networkPolicy: { enabled: true } },
+    values: { ...perPodValues(3), shards: 3, networkPolicy: { enabled: true } },
     check: (rendered) => {
       const [inside = [], outside] = rendered.startOf(1).listeners.map(({ port }) => [port, port + 1, port + 2])
       assert.ok(rendered.pod.containers[0]?.args.includes('--shards=3'))
@@ -120,7 +120,7 @@ export const accepted: readonly Accepted[] = [
   },
 ]
 
-export const refused: readonly Refused[] = [
+export const rejectedScalingCases: readonly RejectedValuesCase[] = [
   { values: { nodes: 2 }, why: /one node, or at least three/ },
   { values: { nodes: 65 }, why: /nodes.*64/ },
   { values: { nodes: 11, outside: { type: 'NodePort' } }, why: /at most ten nodes/ },

@@ -6,7 +6,7 @@ import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
-import { perPod } from './scaling-values.ts'
+import { perPodValues } from './scaling-values.ts'
 
 export function scalingTests(charts: Charts): readonly ChartTest[] {
   let count = 0
@@ -39,18 +39,18 @@ const foundersOf = (release: Release): Promise<string> =>
   release.get(`configmap/${release.name}-founders`, '{.data.founders}')
 
 async function keepsTemplate(release: Release): Promise<void> {
-  await release.helm('install', perPod(1))
+  await release.helm('install', perPodValues(1))
   const first = await templateOf(release)
-  await release.helm('upgrade', perPod(5))
+  await release.helm('upgrade', perPodValues(5))
   assert.equal(await templateOf(release), first)
   await release.untilPods(5)
   await release.setReady(4, true)
-  await release.refuses(perPod(3), /-4 is still a member/)
+  await release.refuses(perPodValues(3), /-4 is still a member/)
   await release.setReady(4, false)
-  await release.helm('upgrade', perPod(5, ['a', 'b', 'c', 'd', 'other']))
+  await release.helm('upgrade', perPodValues(5, ['a', 'b', 'c', 'd', 'other']))
   const second = await templateOf(release)
   assert.notEqual(second, first, 'a pod must restart to advertise another address')
-  await release.helm('upgrade', perPod(3))
+  await release.helm('upgrade', perPodValues(3))
   assert.equal(await templateOf(release), second)
   assert.equal(await foundersOf(release), '1')
 }
@@ -77,10 +77,10 @@ async function withoutLookups(charts: Charts, release: Release): Promise<void> {
     const manifests = await charts.helmOk(['template', release.name, chart, '-n', 'shop', ...given])
     await charts.kubectl(['apply', '-n', 'shop', '-f', '-'], manifests)
   }
-  await apply(perPod(3))
+  await apply(perPodValues(3))
   const template = await templateOf(release)
-  await assert.rejects(apply(perPod(5)), /-founders.*immutable/)
+  await assert.rejects(apply(perPodValues(5)), /-founders.*immutable/)
   assert.equal(await templateOf(release), template)
-  await apply({ ...perPod(5), founders: 3 })
+  await apply({ ...perPodValues(5), founders: 3 })
   assert.equal(await templateOf(release), template)
 }

@@ -25,7 +25,7 @@ const modules: readonly (readonly [module: string, files: readonly string[]])[] 
 ]
 const moduleCache = path.join(cache, 'modules')
 /** The paths of the CRD files, for kubectl. */
-export const typeFiles: readonly string[] = modules.flatMap(([module, files]) =>
+export const crdFiles: readonly string[] = modules.flatMap(([module, files]) =>
   files.map((file) => path.join(moduleCache, module, file)),
 )
 
@@ -39,7 +39,7 @@ export async function installTools(): Promise<string | undefined> {
 }
 
 async function downloadTypes(): Promise<string | undefined> {
-  if (typeFiles.every((file) => existsSync(file))) return undefined
+  if (crdFiles.every((file) => existsSync(file))) return undefined
   const wanted = modules.map(([module]) => module)
   const env = { GOMODCACHE: moduleCache, GOFLAGS: '-modcacherw' }
   return whyFailed(runOk('go', ['mod', 'download', ...wanted], { env, cwd: cache, timeoutMs: 300_000 }))

@@ -1,15 +1,15 @@
 // Sets of chart values, each with its expected rendering or error.
 
 import assert from 'node:assert/strict'
-import type { Rendered } from './rendered.ts'
+import type { RenderedChart } from './rendered.ts'
 
-export interface Accepted {
+export interface AcceptedValuesCase {
   readonly name: string
   readonly values: object
-  readonly check: (rendered: Rendered) => void
+  readonly check: (rendered: RenderedChart) => void
 }
 
-export interface Refused {
+export interface RejectedValuesCase {
   readonly values: object
   /** The expected error. Helm 3 and Helm 4 word it differently, but both name the value. */
   readonly why: RegExp
@@ -19,13 +19,13 @@ const EXTERNAL_ISSUER = { name: 'pca', kind: 'AWSPCAClusterIssuer', group: 'awsp
 const ROLE = 'arn:aws:iam::123456789012:role/chronik'
 const MONITORED = { monitoring: { serviceMonitor: { enabled: true } } }
 
-function scrapeOf(rendered: Rendered): Readonly<Record<string, unknown>> {
+function scrapeOf(rendered: RenderedChart): Readonly<Record<string, unknown>> {
   const [endpoint] = rendered.one('ServiceMonitor').spec['endpoints'] as Record<string, unknown>[]
   assert.ok(endpoint !== undefined)
   return endpoint
 }
 
-export const accepted: readonly Accepted[] = [
+export const acceptedValueCases: readonly AcceptedValuesCase[] = [
   {
     name: 'what it is without values: secured, and one machine for each node',
     values: {},
@@ -269,7 +269,7 @@ export const accepted: readonly Accepted[] = [
       volumes: [{ name: 'shared', persistentVolumeClaim: { claimName: 'shared' } }],
       volumeMounts: [{ name: 'shared', mountPath: '/shared' }],
     },
-    check: (rendered: Rendered) => {
+    check: (rendered: RenderedChart) => {
       const { template } = rendered.one(run === 'backup' ? 'Deployment' : 'Job')
       assert.ok(template.spec.volumes?.some(({ name }) => name === 'shared'))
       const [container] = template.spec.containers
@@ -314,7 +314,7 @@ export const accepted: readonly Accepted[] = [
   ...[{ access: 'open' }, { config: { 'http.metrics': 'all' } }].map((values) => ({
     name: `with ${JSON.stringify(values)}, /metrics is open and Prometheus gets no token`,
     values: { ...MONITORED, ...values },
-    check: (rendered: Rendered) => {
+    check: (rendered: RenderedChart) => {
       assert.equal(rendered.startOf(0).httpMetrics, 'all')
       assert.equal(scrapeOf(rendered)['authorization'], undefined)
     },
@@ -347,7 +347,7 @@ export const accepted: readonly Accepted[] = [
   },
 ]
 
-export const refused: readonly Refused[] = [
+export const rejectedValueCases: readonly RejectedValuesCase[] = [
   { values: { replicas: 3 }, why: /replicas/ },
   // A null value removes the default, which would leave the cluster unsecured.
   { values: { access: null }, why: /access/ },

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { orInstall, works } from '../../harness/install/provide.ts'
+import { aptInstallIfMissing, runsSuccessfully } from '../../harness/install/provide.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'
@@ -61,5 +61,5 @@ export async function unpackSystem(directory: string, architecture?: string): Pr
 
 /** Installs a tool from Debian if it is missing. Returns undefined on success, or the reason for the failure. */
 export function provideTool(name: string, debianPackage = name): Promise<string | undefined> {
-  return orInstall(() => works(name, ['--version']), [debianPackage])
+  return aptInstallIfMissing(() => runsSuccessfully(name, ['--version']), [debianPackage])
 }

@@ -4,7 +4,7 @@
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Program, signalProcess } from '../../harness/program.ts'
-import { run, type Finished } from '../../src/chaos/processes/process.ts'
+import { run, type FinishedProcess } from '../../src/chaos/processes/process.ts'
 import type { ImageRoot } from './root.ts'
 
 /**
@@ -125,7 +125,7 @@ export class Container {
   }
 
   /** Runs a command in the container, like `docker exec`. */
-  execute(...command: readonly string[]): Promise<Finished> {
+  execute(...command: readonly string[]): Promise<FinishedProcess> {
     const { enter, environment } = this.#inside
     const args = [`--target=${this.#firstProcess()}`, ...enter, ...command]
     return run('/usr/bin/nsenter', args, { env: environment })

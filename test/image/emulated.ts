@@ -5,7 +5,7 @@ import path from 'node:path'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import { provideTool, unpackSystem } from './base.ts'
 import { cacheDirectory } from './buildah.ts'
-import { checkout, fingerprint } from './source.ts'
+import { checkout, buildInputHash } from './source.ts'
 
 const [architecture, emulator] =
   process.arch === 'x64' ? ['arm64', 'qemu-aarch64-static'] : ['amd64', 'qemu-x86_64-static']
@@ -23,7 +23,7 @@ export function provideEmulator(): Promise<string | undefined> {
 
 /** Builds the equivalent of the Dockerfile's root file system, unless it is cached. */
 export async function emulatedRoot(): Promise<EmulatedRoot> {
-  const directory = path.join(cacheDirectory, `root-${fingerprint()}-${architecture}`)
+  const directory = path.join(cacheDirectory, `root-${buildInputHash()}-${architecture}`)
   if (!existsSync(directory)) {
     const system = path.join(cacheDirectory, `system-${architecture}`)
     await unpackSystem(system, architecture)

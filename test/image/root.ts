@@ -6,7 +6,7 @@ import { createOnce } from '../../harness/install/cache.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import { baseImage } from './base.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
-import { checkout, dockerfile, fingerprint, forgetOthers } from './source.ts'
+import { checkout, dockerfile, buildInputHash, pruneCachedRoots } from './source.ts'
 
 /** The image's runtime configuration. */
 export interface ImageConfig {
@@ -27,7 +27,7 @@ export interface ImageRoot {
 
 /** Builds the image of this checkout, unless it was built from exactly these files. */
 export async function imageRoot(): Promise<ImageRoot> {
-  const name = `root-${fingerprint()}`
+  const name = `root-${buildInputHash()}`
   const directory = path.join(cacheDirectory, name)
   const description = `${directory}.json`
   if (!existsSync(description)) {
@@ -40,7 +40,7 @@ export async function imageRoot(): Promise<ImageRoot> {
     })
     await buildah('rmi', image)
     writeFileSync(description, JSON.stringify(config))
-    forgetOthers(name)
+    pruneCachedRoots(name)
   }
   return { directory, config: JSON.parse(readFileSync(description, 'utf8')) as ImageConfig }
 }

@@ -9,7 +9,7 @@ export const checkout = path.resolve(import.meta.dirname, '../..')
 export const dockerfile = path.join('ops', 'image', 'Dockerfile')
 
 /** Returns a hash of all the build's input files and scripts. */
-export function fingerprint(): string {
+export function buildInputHash(): string {
   const lines = readFileSync(path.join(checkout, '.dockerignore'), 'utf8').split('\n')
   const after = (start: string): string[] =>
     lines.filter((line) => line.startsWith(start)).map((line) => line.slice(start.length))
@@ -32,7 +32,7 @@ function filesOf(name: string): string[] {
 }
 
 /** Deletes all other cached image roots, because each takes more than 100 MB. */
-export function forgetOthers(name: string): void {
+export function pruneCachedRoots(name: string): void {
   for (const other of readdirSync(cacheDirectory)) {
     if (!other.startsWith('root-') || other.startsWith(name)) continue
     rmSync(path.join(cacheDirectory, other), { recursive: true })

@@ -13,8 +13,8 @@ import path from 'node:path'
 import { commandLine } from '../../harness/command-line.ts'
 import { notRunnable } from '../../harness/not-runnable.ts'
 import { installPrograms } from './plane/install.ts'
-import { interruptedCode, runInWorld, worldDirectory } from './plane/namespaces.ts'
-import { playInside } from './inside.ts'
+import { interruptedCode, runInSandbox, sandboxDirectory } from './plane/namespaces.ts'
+import { runScenarioInSandbox } from './inside.ts'
 import type { Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { shell } from './shell.ts'
@@ -66,7 +66,7 @@ async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrup
   const startedMs = Date.now()
   console.log(`=== ${scenario.name}: ${scenario.about}`)
   const { directory, repeat } = options
-  const code = await runInWorld({
+  const code = await runInSandbox({
     program: [import.meta.filename, '--scenario', scenario.name, '--repeat', repeat],
     directory: directory === undefined ? undefined : path.resolve(directory, scenario.name),
     interruptsGoInside: scenario === shell,
@@ -84,8 +84,8 @@ function scenarioOf(wanted: string | undefined): Scenario | undefined {
 async function inside(): Promise<number> {
   const scenario = scenarioOf(options.scenario?.[0])
   if (scenario === undefined) throw new Error('a world is made for one scenario')
-  return playInside(scenario, Number(options.repeat))
+  return runScenarioInSandbox(scenario, Number(options.repeat))
 }
 
 // Exit explicitly, to end anything that a failed scenario left running.
-process.exit(await (worldDirectory() === undefined ? main() : inside()))
+process.exit(await (sandboxDirectory() === undefined ? main() : inside()))

@@ -2,14 +2,14 @@
 
 import type { Scenario } from './scenario.ts'
 import { planeScenario } from './plane/scenario.ts'
-import { allGone } from './scenarios/all-gone.ts'
-import { cutOff } from './scenarios/cut-off.ts'
+import { deleteAllPodsScenario } from './scenarios/all-gone.ts'
+import { networkPartitionScenario } from './scenarios/cut-off.ts'
 import { drain } from './scenarios/drain.ts'
 import { link } from './scenarios/link.ts'
 import { diskLost, machineLost } from './scenarios/machine-lost.ts'
-import { orders } from './scenarios/orders.ts'
-import { podLife } from './scenarios/pod-life.ts'
-import { rolling } from './scenarios/rolling.ts'
+import { restartOrderScenario } from './scenarios/orders.ts'
+import { podLifecycleScenario } from './scenarios/pod-life.ts'
+import { rollingRestartScenario } from './scenarios/rolling.ts'
 import { scaling, scalingAfterUpgrade } from './scenarios/scaling.ts'
 import { securedUpgrade } from './scenarios/secured-upgrade.ts'
 import { scenarioOf } from './scenarios/shaking.ts'
@@ -19,10 +19,10 @@ import { volumeLost } from './scenarios/volume-lost.ts'
 
 export const scenarios: readonly Scenario[] = [
   planeScenario,
-  scenarioOf(podLife),
-  scenarioOf(rolling),
-  scenarioOf(allGone),
-  scenarioOf(orders),
+  scenarioOf(podLifecycleScenario),
+  scenarioOf(rollingRestartScenario),
+  scenarioOf(deleteAllPodsScenario),
+  scenarioOf(restartOrderScenario),
   ...upgrades.map(scenarioOf),
   securedUpgrade,
   scenarioOf(volumeLost),
@@ -33,5 +33,5 @@ export const scenarios: readonly Scenario[] = [
   drain,
   machineLost,
   diskLost,
-  cutOff,
+  networkPartitionScenario,
 ]

@@ -2,11 +2,11 @@
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'
-import { ended } from '../../src/chaos/processes/process.ts'
+import { waitForProcessExit } from '../../src/chaos/processes/process.ts'
 import { imageStore } from './kubelet/image-store.ts'
 import { Kubelet } from './kubelet/kubelet.ts'
 import type { Scenario } from './scenario.ts'
-import { repository, todaysImage } from './scenarios/images.ts'
+import { repository, currentImage } from './scenarios/images.ts'
 import { provideMachines } from './scenarios/needs.ts'
 
 const chart = path.resolve(import.meta.dirname, '../../ops/helm/chronik')
@@ -17,13 +17,13 @@ export const shell: Scenario = {
   plane: { kubelets: true },
   prepare: () => provideMachines(),
   async run({ plane, say }) {
-    const { tag, archive } = await todaysImage()
+    const { tag, archive } = await currentImage()
     const store = await imageStore([archive])
     await Promise.all(plane.machines.map((machine) => Kubelet.start(plane, machine, store)))
     const values = `--set access=open,image.repository=${repository},image.tag=${tag}`
     say(`${plane.machines.length} machines take pods. It all ends with this shell. For a cluster:`)
     console.log(`helm install chronik ${path.relative(process.cwd(), chart)} ${values} --wait`)
     const environment = { ...process.env, ...plane.environment }
-    await ended(spawn(process.env['SHELL'] ?? 'sh', { stdio: 'inherit', env: environment }))
+    await waitForProcessExit(spawn(process.env['SHELL'] ?? 'sh', { stdio: 'inherit', env: environment }))
   },
 }

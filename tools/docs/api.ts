@@ -2,12 +2,12 @@
 
 import { API_PATH } from '../../src/admin/api-path.ts'
 import { type OperationTable, schemaOf } from '../../src/admin/api/openapi.ts'
-import type { Operation, Subject } from '../../src/admin/api/operation.ts'
+import type { Operation, ReferenceSection } from '../../src/admin/api/operation.ts'
 import { operations } from '../../src/admin/api/operations.ts'
-import { type JsonSchema, wanted } from '../../src/admin/api/wanted.ts'
+import { type JsonSchema, describeAcceptedValues } from '../../src/admin/api/wanted.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
-const SUBJECTS: readonly Subject[] = [
+const SUBJECTS: readonly ReferenceSection[] = [
   'Cluster',
   'Topics',
   'Records',
@@ -80,7 +80,7 @@ function section(operation: Operation, components: Record<string, JsonSchema>): 
   if (answer !== undefined) {
     const schema = schemaOf(answer, 'output', components)
     const named =
-      schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${wanted(schema)}](#${wanted(schema).toLowerCase()}).`
+      schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${describeAcceptedValues(schema)}](#${describeAcceptedValues(schema).toLowerCase()}).`
     parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${named}`)
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)
@@ -98,7 +98,7 @@ function fields(head: string, { properties = {}, required = [] }: JsonSchema): s
     [head, 'type', 'description'],
     Object.entries(properties).map(([name, schema]) => [
       `\`${name}\`${required.includes(name) ? '' : ' (optional)'}`,
-      wanted(schema),
+      describeAcceptedValues(schema),
       schema.description ?? '',
     ]),
   )
@@ -142,7 +142,7 @@ function brief(schema: JsonSchema): string {
   if (options !== undefined) return options.map(brief).join(' | ')
   if (schema.enum !== undefined) return schema.enum.map((value) => `'${value}'`).join(' | ')
   if (schema.const !== undefined) return String(schema.const)
-  if (schema.$ref !== undefined) return wanted(schema)
+  if (schema.$ref !== undefined) return describeAcceptedValues(schema)
   if (schema.properties !== undefined) {
     const inner = Object.entries(schema.properties).map(([name, field]) => `${name}: ${brief(field)}`)
     return `{ ${inner.join(', ')} }`

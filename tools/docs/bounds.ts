@@ -1,6 +1,6 @@
 // Generates the table of non-configurable limits in docs/reference/configuration.md from the program's constants.
 
-import { READERS_MAX } from '../../src/admin/watch/feed.ts'
+import { EVENT_STREAM_READERS_MAX } from '../../src/admin/watch/feed.ts'
 import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '../../src/env/http.ts'
 import { BATCH_BYTES_MAX } from '../../src/records/batch-header.ts'
 import { UNCOMPRESSED_BYTES_MAX } from '../../src/records/codecs.ts'
@@ -31,7 +31,7 @@ export function boundsTable(): string {
       ['The body of an HTTP request', `${HTTP_BODY_BYTES_MAX / 1024} KiB`, 'The request is rejected with status 413.'],
       [
         "Clients of a node's event stream, including open consoles",
-        String(READERS_MAX),
+        String(EVENT_STREAM_READERS_MAX),
         'A further request for the event stream gets status 503 `TOO_MANY_STREAMS`; use another node.',
       ],
       ['Nodes in a cluster', String(PEERS_MAX), 'The node refuses to start, and gives the reason.'],

@@ -4,7 +4,7 @@ import { servedApis } from '../../src/broker/api-table.ts'
 import type { ServedApi } from '../../src/broker/dispatcher.ts'
 import { API_KEYS } from '../../src/protocol/api-keys.ts'
 import { clients } from './clients.ts'
-import { type ClientLogins, clientLogins, LOGIN_WAYS } from '../../harness/docs/client-logins.ts'
+import { type ClientLogins, clientLogins, CLIENT_AUTH_METHODS } from '../../harness/docs/client-logins.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
 export function compatibilityPage(): string {
@@ -84,10 +84,10 @@ function loginsTable(): string {
   const rows: readonly ClientLogins[] = Object.values(clientLogins)
   const yesOrNo = (isSo: boolean): string => (isSo ? 'yes' : 'no')
   return markdownTable(
-    ['client', ...LOGIN_WAYS.map((way) => (way === 'certificate' ? 'mTLS' : way)), 're-authenticates'],
+    ['client', ...CLIENT_AUTH_METHODS.map((way) => (way === 'certificate' ? 'mTLS' : way)), 're-authenticates'],
     rows.map(({ client, ways, again }) => [
       client,
-      ...LOGIN_WAYS.map((way) => yesOrNo(ways.includes(way))),
+      ...CLIENT_AUTH_METHODS.map((way) => yesOrNo(ways.includes(way))),
       yesOrNo(again),
     ]),
   )

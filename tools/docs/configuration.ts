@@ -216,6 +216,6 @@ function probes({ type, default: fallback, values, min, max }: AnyConfigDefiniti
 }
 
 /** Returns the broker configs that are missing from the page. */
-export function unlisted(page: string): string[] {
+export function unlistedConfigs(page: string): string[] {
   return Object.keys(allBrokerConfigs).filter((name) => !page.includes(`\`${name}\``))
 }

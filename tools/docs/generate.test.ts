@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { apiPage, unlistedOperations } from './api.ts'
-import { configurationPage, unlisted } from './configuration.ts'
+import { configurationPage, unlistedConfigs } from './configuration.ts'
 import { generatedPages } from './generate.ts'
 
 for (const { path, text } of await generatedPages()) {
@@ -20,6 +20,6 @@ test("the API page shows every path", () => {
 })
 
 test('the configuration page shows every config', () => {
-  assert.deepEqual(unlisted(configurationPage()), [])
-  assert.deepEqual(unlisted('').length > 50, true)
+  assert.deepEqual(unlistedConfigs(configurationPage()), [])
+  assert.deepEqual(unlistedConfigs('').length > 50, true)
 })

@@ -1,6 +1,6 @@
 // Generates docs/reference/metrics.md from the metrics that a simulated node registers.
 
-import { BYTES, SECONDS, type Buckets } from '../../src/base/metrics/buckets.ts'
+import { BYTES_BUCKETS, SECONDS_BUCKETS, type HistogramBuckets } from '../../src/base/metrics/buckets.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../src/objects/testing/sim-s3.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
@@ -24,7 +24,7 @@ export async function metricsPage(): Promise<string> {
         `${help}.`,
       ]),
     ),
-    `Histogram buckets: ${boundsOf(SECONDS)} seconds; ${boundsOf(BYTES)} bytes.`,
+    `Histogram buckets: ${boundsOf(SECONDS_BUCKETS)} seconds; ${boundsOf(BYTES_BUCKETS)} bytes.`,
   ].join('\n\n')}\n`
 }
 
@@ -49,7 +49,7 @@ const intro = [
   '- Time series that have no value yet are omitted.',
 ].join('\n')
 
-function boundsOf({ bounds, shown }: Buckets): string {
+function boundsOf({ bounds, shown }: HistogramBuckets): string {
   const text = (i: number | undefined): string => String(bounds[i ?? 0])
   return `${text(shown[0])}, ${text(shown[1])}, ${text(shown[2])}, … ${text(shown.at(-1))}`
 }

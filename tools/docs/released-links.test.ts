@@ -6,11 +6,11 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { mentionsIn, whyBroken } from '../tidy-docs.ts'
-import { whyMissing } from '../../harness/released/checkout.ts'
+import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 
 const cwd = join(import.meta.dirname, '../..')
-const skip = process.env['CI'] !== 'true' && whyMissing()
+const skip = process.env['CI'] !== 'true' && whyReleasesMissing()
 
 for (const { version, commit } of RELEASES) {
   test(`the links that version ${version} prints lead to the manual`, { skip }, () => {

@@ -10,7 +10,7 @@ import { run } from '../../src/chaos/processes/process.ts'
 
 const program = CHRONIK
 
-export async function takeReport(browser: Browser, file: string): Promise<void> {
+export async function screenshotChaosReport(browser: Browser, file: string): Promise<void> {
   const reports = mkdtempSync(path.join(tmpdir(), 'chronik-screenshots-'))
   try {
     const args = ['chaos', 'leader-kill', '--repeat', '3', '--seed', '7', '--report', reports]

@@ -13,7 +13,7 @@ import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../../harness/browser.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { commandLine } from '../../harness/command-line.ts'
-import { takeReport } from './screenshot-report.ts'
+import { screenshotChaosReport } from './screenshot-report.ts'
 
 const images = path.join(import.meta.dirname, '../..', 'docs', 'images')
 const PORT_BASE = 19_600
@@ -141,7 +141,7 @@ async function main(): Promise<void> {
     for (const picture of pictures) await take(browser, http, picture)
     await rest()
     if (options['console-only'] === true) return
-    await takeReport(browser, path.join(images, 'chaos-report.png'))
+    await screenshotChaosReport(browser, path.join(images, 'chaos-report.png'))
   } finally {
     await browser.close()
     await cluster.close()

@@ -1,7 +1,7 @@
 // Generates the JSON schema that Helm validates the chart's values against, including every node setting. A setting that users must
 // not give has an explanation as its required value, because that is the only part of a schema that Helm prints.
 
-import { encryptionConfigs } from '../../src/base/config/encryption-configs.ts'
+import { tlsConfigs } from '../../src/base/config/encryption-configs.ts'
 import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
 import { environmentName, settings } from '../../src/cli/options/options.ts'
 import { MEMBERS_MAX } from '../../src/controller/members/member-image.ts'
@@ -157,7 +157,7 @@ function configSchema(): Schema {
     const from = ofTheChart[key] ?? fromSecret(definition, environment)
     return [key, from === undefined ? valueSchema(definition) : { const: from }] as const
   })
-  const ofListeners = Object.entries(encryptionConfigs).map(([name, definition]) => {
+  const ofListeners = Object.entries(tlsConfigs).map(([name, definition]) => {
     const from = fromSecret(definition, environmentName(`listener.name.outside.${name}`))
     return [
       `^listener\\.name\\.(inside|outside|http)\\.${name.replaceAll('.', '\\.')}$`,

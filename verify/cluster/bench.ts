@@ -14,16 +14,16 @@ import { mountSmallDisks, type SmallDisk } from '../../src/chaos/small-disk.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { clients, type ClientName } from '../../harness/load/clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
-import { Driver, type Delivery } from '../../src/chaos/clients/driver.ts'
-import { Figures } from '../../harness/load/figures.ts'
+import { LoadDriver, type Delivery } from '../../src/chaos/clients/driver.ts'
+import { TimingSamples } from '../../harness/load/figures.ts'
 import { Group } from '../../harness/load/group.ts'
-import { Monitor } from '../../src/chaos/clients/monitor.ts'
+import { MetadataMonitor } from '../../src/chaos/clients/monitor.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { probe } from '../../harness/load/probe.ts'
 import { ProduceWatch } from './produce-watch.ts'
 import { Taps } from './taps.ts'
 import { keepEvidence } from '../../src/chaos/evidence.ts'
-import { judged, describeDelivery } from '../../harness/load/judged.ts'
+import { checkRun, describeDelivery } from '../../harness/load/judged.ts'
 
 export interface BenchOptions {
   readonly directory: string
@@ -60,15 +60,15 @@ export class Bench {
   readonly env = nodeEnv()
   readonly cluster: ClusterProcesses
   readonly recorder: Recorder
-  readonly figures = new Figures()
+  readonly figures = new TimingSamples()
   readonly problems: string[] = []
   /** Observes produce requests and responses, if the scenario is `tapped`. */
   readonly watch: ProduceWatch
   /** By node id. Empty if the scenario needs no small disks, or if they can't be mounted. */
   readonly disks = new Map<number, SmallDisk>()
-  readonly #drivers: Driver[] = []
+  readonly #drivers: LoadDriver[] = []
   readonly #groups: Group[] = []
-  #monitor: Monitor | undefined
+  #monitor: MetadataMonitor | undefined
   #topic: TopicOptions | undefined
   #names = 0
 
@@ -95,7 +95,7 @@ export class Bench {
     return first
   }
 
-  get monitor(): Monitor {
+  get monitor(): MetadataMonitor {
     if (this.#monitor === undefined) throw new Error('no topic yet')
     return this.#monitor
   }
@@ -121,7 +121,7 @@ export class Bench {
     await this.cluster.open()
     this.#topic = topic
     await this.#makeTopic(topic)
-    this.#monitor = new Monitor(this.env, {
+    this.#monitor = new MetadataMonitor(this.env, {
       topic: TOPIC,
       nodes: this.cluster.kafka,
       isRunning: (id) => this.cluster.running.includes(id),
@@ -160,9 +160,9 @@ export class Bench {
     readonly lingerMs?: number
     /** Set if the driver connects through another listener than the harness does. */
     readonly access?: { readonly bootstrap: string; readonly files: string }
-  }): Promise<Driver> {
+  }): Promise<LoadDriver> {
     const client = options.client ?? this.client
-    const driver = new Driver(
+    const driver = new LoadDriver(
       {
         client: clients[client],
         bootstrap: options.access?.bootstrap ?? this.cluster.bootstrap(),
@@ -240,7 +240,7 @@ export class Bench {
   /** Waits until all running replicas are in sync again, then reads the whole topic and checks it against the history. */
   async judge(): Promise<void> {
     await this.whole()
-    const { line, problems } = await judged(this.env, this.recorder, {
+    const { line, problems } = await checkRun(this.env, this.recorder, {
       bootstrap: this.cluster.bootstrap(),
       topic: TOPIC,
       partitions: this.partitions.length,
@@ -269,7 +269,7 @@ export class Bench {
 
 /** Waits for the first acknowledgement of a record that was sent to the partition at or after `fromMs`. */
 export async function nextAcknowledgement(
-  driver: Driver,
+  driver: LoadDriver,
   partition: number,
   fromMs: number,
   timeoutMs: number,

@@ -2,7 +2,7 @@
 // error response. Client libraries expose little of this, and each in a different way.
 
 import { ErrorCode, errorName } from '../../src/protocol/error-codes.ts'
-import { decodeRequestHead, decodeRequestHeader, peekCorrelationId } from '../../src/protocol/headers.ts'
+import { decodeApiKeyAndVersion, decodeRequestHeader, peekCorrelationId } from '../../src/protocol/headers.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { decodeRequest, decodeResponse } from '../../src/protocol/requests.ts'
 import {
@@ -51,7 +51,7 @@ export class ProduceWatch {
     const open = new Map<number, SentRequest>()
     return {
       onRequest: (frame) => {
-        const { apiKey, apiVersion: version } = decodeRequestHead(frame)
+        const { apiKey, apiVersion: version } = decodeApiKeyAndVersion(frame)
         if (apiKey !== produce.key) return
         const { header, body } = decodeRequestHeader(frame)
         const batches = this.#sent(node, header.clientId ?? '', version, body)

@@ -5,17 +5,17 @@ import { runOk } from '../../src/chaos/processes/process.ts'
 import type { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 
 /** The path of this checkout's `chronik` executable. */
-export const here = CHRONIK
+export const CURRENT_EXECUTABLE = CHRONIK
 
 const WAIT_MS_MAX = 130_000
 
 /** The executables installed on the node's machine before and after the restart. The admin commands use them too. */
-export interface Replacement {
+export interface BuildChange {
   readonly from: string
   readonly to: string
 }
 
-interface Restart extends Partial<Replacement> {
+interface Restart extends Partial<BuildChange> {
   readonly access?: ClusterAccess | undefined
 }
 
@@ -27,11 +27,11 @@ export interface ClusterAccess {
 export async function restart(
   cluster: ClusterProcesses,
   id: number,
-  { from = here, to = here, access }: Restart = {},
+  { from = CURRENT_EXECUTABLE, to = CURRENT_EXECUTABLE, access }: Restart = {},
 ): Promise<void> {
   await clusterCommand(cluster, id, { program: from, access }, 'drain', String(id))
   await cluster.stop(id)
-  if (to !== here || from !== here) cluster.install(id, [to])
+  if (to !== CURRENT_EXECUTABLE || from !== CURRENT_EXECUTABLE) cluster.install(id, [to])
   await cluster.start(id)
   await clusterCommand(cluster, id, { program: to, access }, 'wait')
   await clusterCommand(cluster, id, { program: to, access }, 'drain', String(id), '--undo')

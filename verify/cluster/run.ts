@@ -14,11 +14,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
-import { provide, type Need } from '../../harness/install/provide.ts'
+import { provide, type ToolDependency } from '../../harness/install/provide.ts'
 import { commandLine } from '../../harness/command-line.ts'
 import { Bench } from './bench.ts'
 import { clientNames, clients, type ClientName } from '../../harness/load/clients.ts'
-import type { Figures } from '../../harness/load/figures.ts'
+import type { TimingSamples } from '../../harness/load/figures.ts'
 import type { Scenario } from './scenario.ts'
 import { scenarios, shortSelection } from './scenarios.ts'
 
@@ -48,7 +48,7 @@ interface Job {
 interface Result {
   readonly job: Job
   readonly problems: readonly string[]
-  readonly figures: Figures
+  readonly figures: TimingSamples
   readonly seconds: number
 }
 
@@ -131,7 +131,7 @@ async function runJob(job: Job, directory: string, missing: ReadonlyMap<string, 
   return { job, problems, figures, seconds }
 }
 
-function needsOf(job: Job): Need[] {
+function needsOf(job: Job): ToolDependency[] {
   return job.clients.flatMap((client) => clients[client].needs)
 }
 

@@ -4,16 +4,16 @@ import type { ClientName } from '../../harness/load/clients.ts'
 import type { Scenario } from './scenario.ts'
 import { allAtOnce, majorityAtOnce } from './scenarios/at-once.ts'
 import { cascade } from './scenarios/cascade.ts'
-import { partition, pause } from './scenarios/cut-off.ts'
-import { loneReplica, refusals } from './scenarios/dead-replicas.ts'
+import { networkPartition, pausedLeader } from './scenarios/cut-off.ts'
+import { loneReplica, deadReplicas } from './scenarios/dead-replicas.ts'
 import { fullDisks } from './scenarios/full-disks.ts'
 import { idempotence } from './scenarios/idempotence.ts'
 import { journalDamage } from './scenarios/journal-damage.ts'
 import { leaderKill } from './scenarios/leader-kill.ts'
-import { rolling } from './scenarios/rolling.ts'
+import { rollingKill } from './scenarios/rolling.ts'
 import { rollingRestart } from './scenarios/rolling-restart.ts'
 import { securing } from './scenarios/securing.ts'
-import { toldToStop } from './scenarios/told-to-stop.ts'
+import { controlledShutdown } from './scenarios/told-to-stop.ts'
 import { upgrade, upgradeFromFirst, upgradeFromSecond } from './scenarios/upgrade.ts'
 
 export const scenarios: readonly Scenario[] = [
@@ -21,13 +21,13 @@ export const scenarios: readonly Scenario[] = [
   cascade,
   majorityAtOnce,
   allAtOnce,
-  rolling,
+  rollingKill,
   rollingRestart,
-  toldToStop,
-  pause,
-  partition,
+  controlledShutdown,
+  pausedLeader,
+  networkPartition,
   loneReplica,
-  refusals,
+  deadReplicas,
   journalDamage,
   fullDisks,
   idempotence,
@@ -52,9 +52,9 @@ export const shortSelection: readonly Selected[] = [
   { scenario: cascade, clients: ['kcat'], nodes: 3, repeat: 1 },
   { scenario: rollingRestart, clients: ['librdkafka'], nodes: 3, repeat: 1 },
   { scenario: allAtOnce, clients: ['chronik'], nodes: 3, repeat: 5 },
-  { scenario: pause, clients: ['chronik'], nodes: 3, repeat: 2 },
-  { scenario: partition, clients: ['chronik'], nodes: 3, repeat: 1 },
-  { scenario: refusals, clients: ['chronik'], nodes: 5, repeat: 1 },
+  { scenario: pausedLeader, clients: ['chronik'], nodes: 3, repeat: 2 },
+  { scenario: networkPartition, clients: ['chronik'], nodes: 3, repeat: 1 },
+  { scenario: deadReplicas, clients: ['chronik'], nodes: 5, repeat: 1 },
   { scenario: idempotence, clients: ['librdkafka-newest'], nodes: 3, repeat: 5 },
   { scenario: upgrade, clients: ['librdkafka'], nodes: 3, repeat: 1 },
   { scenario: securing, clients: ['librdkafka'], nodes: 3, repeat: 1 },

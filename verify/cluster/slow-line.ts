@@ -4,7 +4,7 @@
 const TICK_MS = 10
 const PACKET_BYTES = 1460
 
-export interface LineQuality {
+export interface NetworkLinkQuality {
   /** The one-way latency. */
   readonly latencyMs: number
   readonly bitsPerSecond: number
@@ -13,13 +13,13 @@ export interface LineQuality {
 /** Receives the bytes of one connection. Null signals the end of the stream. */
 export type Receiver = (bytes: Uint8Array | null) => void
 
-export class SlowLine {
-  readonly #quality: LineQuality
+export class SlowNetworkLink {
+  readonly #quality: NetworkLinkQuality
   /** A queue per connection, in round-robin order. */
   readonly #queues = new Map<Receiver, (Uint8Array | null)[]>()
   #isRunning = false
 
-  constructor(quality: LineQuality) {
+  constructor(quality: NetworkLinkQuality) {
     this.#quality = quality
   }
 

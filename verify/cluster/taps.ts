@@ -3,7 +3,7 @@
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
-import type { Receiver, SlowLine } from './slow-line.ts'
+import type { Receiver, SlowNetworkLink } from './slow-line.ts'
 
 /** A WAN-like delay, which keeps several batches in flight even at a low record rate. */
 const DELAY_MS = 40
@@ -22,8 +22,8 @@ export interface TapPorts {
 }
 
 export interface TapLines {
-  readonly toNodes: SlowLine
-  readonly toClients: SlowLine
+  readonly toNodes: SlowNetworkLink
+  readonly toClients: SlowNetworkLink
 }
 
 export class Taps {
@@ -78,7 +78,7 @@ export class Taps {
     showFrames(node, (frame) => watcher.onAnswer(frame))
   }
 
-  #pass(from: Socket, to: Socket, line: SlowLine | undefined): void {
+  #pass(from: Socket, to: Socket, line: SlowNetworkLink | undefined): void {
     const receive: Receiver = (bytes) => void (bytes === null ? to.destroySoon() : to.write(bytes))
     const send: Receiver = (bytes) => {
       if (line === undefined) setTimeout(() => receive(bytes), DELAY_MS)

@@ -18,15 +18,15 @@ import { sleep } from '../../src/chaos/processes/process.ts'
 import { type Server } from '../../src/chaos/processes/server.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
-import { Driver } from '../../src/chaos/clients/driver.ts'
+import { LoadDriver } from '../../src/chaos/clients/driver.ts'
 import { idempotentClient, systemPython, type ClientKind } from '../../src/chaos/clients/load-clients.ts'
 import { keepEvidence } from '../../src/chaos/evidence.ts'
 import { Recorder } from '../../src/chaos/history/recorder.ts'
-import { over } from '../../src/chaos/processes/over.ts'
-import { Tail } from '../../src/chaos/tail.ts'
+import { waitUntilSettled } from '../../src/chaos/processes/over.ts'
+import { TailingConsumer } from '../../src/chaos/tail.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
-import { judged } from '../../harness/load/judged.ts'
+import { checkRun } from '../../harness/load/judged.ts'
 import { restartWithLongLog } from './long-log.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
@@ -94,9 +94,9 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
   await withClusterAt(env, bootstrap, (cluster) => createTopic(cluster, { name: topic, partitions }))
   const recorder = new Recorder(() => performance.now())
   const drivers = loads.map(
-    (load) => new Driver({ client, ...where, ...load, timeoutMs: ACKNOWLEDGED_MS_MAX }, recorder),
+    (load) => new LoadDriver({ client, ...where, ...load, timeoutMs: ACKNOWLEDGED_MS_MAX }, recorder),
   )
-  const tail = new Tail(env, recorder, where)
+  const tail = new TailingConsumer(env, recorder, where)
   const answersMs: number[] = []
   const acksMs: number[] = []
   try {
@@ -118,9 +118,9 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
     await tail.close()
   } finally {
     await Promise.all(drivers.map((driver) => driver.close()))
-    await over(tail.close())
+    await waitUntilSettled(tail.close())
   }
-  const { line, problems } = await judged(env, recorder, where)
+  const { line, problems } = await checkRun(env, recorder, where)
   const refused = drivers
     .flatMap(({ deliveries }) => deliveries)
     .filter(({ outcome }) => outcome !== 'ok')
@@ -136,7 +136,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
 }
 
 /** Waits until every client has received a new acknowledgement. */
-async function newAcknowledgements(server: Server, drivers: readonly Driver[]): Promise<void> {
+async function newAcknowledgements(server: Server, drivers: readonly LoadDriver[]): Promise<void> {
   const before = drivers.map(({ settled }) => settled.ok)
   await waitFor('acknowledgements for every client', ACKNOWLEDGED_MS_MAX, () => {
     if (server.pid === undefined) throw new Error(`the server ended by itself\n${server.tail()}`)

@@ -6,10 +6,10 @@ import path from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { machines } from '../../harness/machines.ts'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
-import { releasedBuild, whyMissing } from '../../harness/released/checkout.ts'
+import { releasedBuild, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
-const options = { skip: whyMissing(), timeout: 300_000 }
+const options = { skip: whyReleasesMissing(), timeout: 300_000 }
 
 async function memberMachines(t: TestContext) {
   const all = await machines(t, '--set offsets.topic.num.partitions=3')

@@ -4,8 +4,8 @@
 //   node verify/members/under-load.ts [--runs 10] [--seed 1]
 
 import { CHRONIK } from '../../harness/paths.ts'
-import { optionsOf } from '../../src/chaos/asked.ts'
-import { perform } from '../../src/chaos/perform.ts'
+import { parseChaosOptions } from '../../src/chaos/asked.ts'
+import { runChaosCommand } from '../../src/chaos/perform.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
 import { grow } from '../../src/chaos/scenarios/grow.ts'
 import { shrink } from '../../src/chaos/scenarios/shrink.ts'
@@ -32,5 +32,5 @@ for (let seed = first; seed < first + Number(values.runs); seed++) {
   const scenario = inSequence(seed === 1 ? [grow, shrink, shrink] : [grow, shrink])
   const command = `node verify/members/under-load.ts --runs 1 --seed ${seed}`
   console.log(command)
-  await perform({ ...(await optionsOf(grow.name, given)), scenario, command, program }, given)
+  await runChaosCommand({ ...(await parseChaosOptions(grow.name, given)), scenario, command, program }, given)
 }

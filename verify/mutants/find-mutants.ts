@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path'
 import { parseSync } from 'oxc-parser'
-import type { Rules } from './targets.ts'
+import type { MutationRules } from './targets.ts'
 
 export interface Mutant {
   /** The source file, relative to the repository's root. */
@@ -29,7 +29,7 @@ const COMPARISONS: ReadonlySet<string> = new Set(['===', '!==', '<', '>', '<=', 
 /** Maps a function to an equivalent with weaker guarantees. */
 const WEAKER: Readonly<Record<string, string>> = { writeDurably: 'write' }
 
-export function findMutants(path: string, source: string, rules: Rules): Mutant[] {
+export function findMutants(path: string, source: string, rules: MutationRules): Mutant[] {
   const { program, errors } = parseSync(path, source)
   if (errors.length > 0) throw new Error(`${path}: ${errors[0]?.message}`)
   const found: Mutant[] = []

@@ -24,7 +24,7 @@ import { describeKiller, formatKillers, parseKillers, type Killer, type Killers 
 import { readMutants } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { selectFiles } from './select-files.ts'
-import { TARGETS, type Stage, type Target } from './targets.ts'
+import { TARGETS, type Stage, type MutationTarget } from './targets.ts'
 
 const TEST = /\.test\.ts$/
 /** Extracts the file of a failed test from the test runner's output. */
@@ -46,7 +46,7 @@ interface Failure {
 }
 
 /** Creates a mirror of the project in which the target's folders are copies and everything else is a symlink. */
-async function makeTree(parent: string, name: string, { copies }: Target): Promise<string> {
+async function makeTree(parent: string, name: string, { copies }: MutationTarget): Promise<string> {
   const tree = join(parent, name)
   await mkdir(join(tree, 'src'), { recursive: true })
   for (const room of await readdir(join(ROOT, 'src'))) {
@@ -63,7 +63,7 @@ async function makeTree(parent: string, name: string, { copies }: Target): Promi
 }
 
 interface Effort {
-  readonly target: Target
+  readonly target: MutationTarget
   readonly seeds: number
   readonly known: Killers
 }

@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { ROOT } from '../../harness/paths.ts'
 import { findMutants, type Mutant } from './find-mutants.ts'
 import { selectFiles } from './select-files.ts'
-import type { Target } from './targets.ts'
+import type { MutationTarget } from './targets.ts'
 
-export async function readMutants({ sources, rules }: Target): Promise<Mutant[]> {
+export async function readMutants({ sources, rules }: MutationTarget): Promise<Mutant[]> {
   const paths = selectFiles(ROOT, sources).filter((path) => !path.endsWith('.test.ts'))
   const sourcesRead = paths.map(async (path) => findMutants(path, await readFile(join(ROOT, path), 'utf8'), rules))
   const mutants = (await Promise.all(sourcesRead)).flat()

@@ -4,7 +4,7 @@ import type { Selection } from './select-files.ts'
 import { EQUIVALENT_RAFT, EQUIVALENT_STORAGE } from './equivalent.ts'
 
 /** Selects the mutations that are applied to a source file. */
-export interface Rules {
+export interface MutationRules {
   /** Calls to these functions are removed. An awaited call also gets a mutant that drops the `await`. */
   readonly calls: ReadonlySet<string>
   /** Comparisons that match this pattern are replaced by true and by false. */
@@ -33,16 +33,16 @@ export type Stage =
     }
   | { readonly kind: 'fuzz'; readonly timeoutMs: number }
 
-export interface Target {
+export interface MutationTarget {
   readonly sources: readonly Selection[]
   /** The folders that are copied into a mutated tree. Everything else is symlinked. */
   readonly copies: readonly string[]
-  readonly rules: Rules
+  readonly rules: MutationRules
   readonly stages: readonly Stage[]
   readonly equivalent: Readonly<Record<string, string>>
 }
 
-const STORAGE: Target = {
+const STORAGE: MutationTarget = {
   // Excludes the code that only dumps a stopped store's files, or corrupts them for a test.
   sources: [{ folder: 'src/storage', only: /^(?!dump|recovery\/damage-journal)/ }],
   copies: ['src/storage', 'verify/storage'],
@@ -61,11 +61,11 @@ const STORAGE: Target = {
       'fatal',
       'rewrite',
       'syncParents',
-      'refuseData',
+      'throwIfDataExists',
       'writeIdentity',
       'writeCheckpoint',
       'loadTails',
-      'matchFiles',
+      'reconcileSegmentFiles',
       'checkReleases',
       'checkNothingAfter',
       'checkEpochs',
@@ -95,7 +95,7 @@ const STORAGE: Target = {
 const PEERS = /^(?!(rpc|frame-kinds|methods)\.)[^/]+$/
 const REPLICATION = /^(?!(group\/(descriptor|group-codec|group-id)|options|observer)\.)/
 
-const RAFT: Target = {
+const RAFT: MutationTarget = {
   sources: [
     { folder: 'src/raft', only: /^/ },
     { folder: 'src/replication', only: REPLICATION },
@@ -124,15 +124,15 @@ const RAFT: Target = {
       'setLeader',
       'loseLeader',
       'requestVotes',
-      'askVote',
-      'askPreVote',
-      'sayGrant',
+      'sendVoteRequest',
+      'sendPreVoteRequest',
+      'sendPendingVote',
       'acknowledge',
       'acknowledged',
       'mismatch',
       'mismatched',
       'mustInstall',
-      'meetSuspect',
+      'markSuspect',
       'forget',
       'forgetAll',
       'probe',
@@ -146,13 +146,14 @@ const RAFT: Target = {
       'commitTo',
       'wait',
       'retry',
-      'again',
-      'rest',
+      'backOff',
+      'schedulePump',
+      'stop',
       'leaderLost',
       'expectClaim',
       'claim',
       'unclaim',
-      'vouch',
+      'publishEpoch',
       'termChanged',
       'settle',
       'moved',
@@ -161,16 +162,16 @@ const RAFT: Target = {
       'flush',
       'heal',
       'healed',
-      'fitness',
+      'updateEligibility',
       'fail',
       'adopt',
-      'sayTo',
+      'sendStatus',
       'replicate',
     ]),
     comparisons: /(?!)/,
     conditions: true,
     assignments: true,
-    ordered: new Set(['carryOut']),
+    ordered: new Set(['applyEffects']),
     counts: true,
   },
   // Each stage takes about a second and the last one ten or more, or ten times that on a slow CPU. The Raft core is independent of
@@ -223,4 +224,4 @@ const RAFT: Target = {
   equivalent: EQUIVALENT_RAFT,
 }
 
-export const TARGETS: Readonly<Record<string, Target>> = { storage: STORAGE, raft: RAFT }
+export const TARGETS: Readonly<Record<string, MutationTarget>> = { storage: STORAGE, raft: RAFT }

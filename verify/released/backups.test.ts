@@ -9,7 +9,7 @@ import type { OpenBackup } from '../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
 import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk } from '../../src/backup/testing/written-backup.ts'
 import { ATTRIBUTES_AT, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
-import { releasedSources, whyMissing } from '../../harness/released/checkout.ts'
+import { releasedSources, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 const PARTITIONS = [{ partition: 0, offset: 1, leaderEpoch: 3, metadata: null }]
@@ -17,7 +17,7 @@ const GROUP = { group: 'g', topics: [{ name: 't', partitions: PARTITIONS }] }
 
 test(
   'version 0.2.0 refuses a backup from its first transactional batch on',
-  { skip: whyMissing() ?? false },
+  { skip: whyReleasesMissing() ?? false },
   async () => {
     const file = path.join(releasedSources(RELEASE_0_2), 'backup', 'open-backup.ts')
     const released = (await import(pathToFileURL(file).href)) as { OpenBackup: typeof OpenBackup }

@@ -7,15 +7,35 @@ import { releasedSources } from '../../harness/released/checkout.ts'
 import * as today from './formats/all.ts'
 import type { Release } from '../../harness/released/releases.ts'
 
-export type Tables = typeof today
+export type FormatTables = typeof today
 
 export interface BothBuilds {
-  readonly today: Tables
-  readonly released: Tables
+  readonly today: FormatTables
+  readonly released: FormatTables
 }
 
 /** Maps an export's current name to its name in released builds. */
-const FORMER_NAMES: Readonly<Record<string, string>> = { Rpc: 'Calls', DiskHealth: 'Fitness' }
+const FORMER_NAMES: Readonly<Record<string, string>> = {
+  Rpc: 'Calls',
+  DiskHealth: 'Fitness',
+  originalDirectoryId: 'voterOf',
+  directoryGeneration: 'generationOf',
+  successorDirectoryId: 'successorOf',
+  isSuccessorDirectoryId: 'isSuccessor',
+  ReplicaRepairer: 'Healing',
+  LostGroupDetector: 'LostGroups',
+  writeFileAtomically: 'writeFileWhole',
+  encodeSlotHeader: 'encodeSlotHead',
+  decodeSlotHeader: 'decodeSlotHead',
+  encodeJournalFrameHeader: 'encodeFrameHead',
+  decodeJournalFrameHeader: 'decodeFrameHead',
+  resetAsSuspect: 'beginAnew',
+  markDirectorySuspect: 'beginAsSuspect',
+  StoreTestMachine: 'World',
+  NodeMonitoring: 'Watching',
+  encodeCommandResponse: 'encodeAnswer',
+  decodeCommandResponse: 'decodeAnswer',
+}
 
 const SOURCE_IMPORT = /^import (type )?\{([^}]*)\} from '((?:\.\.\/)+src\/)([^']+)'$/gm
 
@@ -32,7 +52,7 @@ export async function bothBuilds(release: Release): Promise<BothBuilds> {
       writeFileSync(file, withReleasedImports(readFileSync(file, 'utf8'), modules))
     }
     const loaded: unknown = await import(pathToFileURL(path.join(tables, 'all.ts')).href)
-    return { today, released: loaded as Tables }
+    return { today, released: loaded as FormatTables }
   } finally {
     rmSync(copy, { recursive: true })
   }

@@ -1,7 +1,7 @@
 // Compares the records noted in a fixture with those that are read now.
 
 import type { ConsumedRecord } from '../../src/client/consumer/consumer.ts'
-import { type Fixture, notedHeaders, type NotedRecord, textOf } from './fixture.ts'
+import { type Fixture, notedHeaders, type NotedRecord, fixtureTextOf } from './fixture.ts'
 
 export interface Differences {
   /** Acknowledged records that are missing or changed. */
@@ -43,8 +43,8 @@ function notedOf({ key, value, headers, ...place }: ConsumedRecord): NotedRecord
     partition,
     offset,
     timestampMs,
-    key: textOf(key),
-    value: textOf(value),
+    key: fixtureTextOf(key),
+    value: fixtureTextOf(value),
     headers: notedHeaders(headers),
   }
 }

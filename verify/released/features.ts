@@ -16,7 +16,12 @@ import { findShareOffsets } from '../../src/client/share/admin-share-offsets.ts'
 import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
 import { avroRecord } from '../../src/server/testing/registry-client.ts'
-import { initialized, transact, valuesOf, workOn } from '../../src/server/testing/transaction-script.ts'
+import {
+  initTransactionalProducer,
+  transact,
+  valuesOf,
+  consumeFromShareGroup,
+} from '../../src/server/testing/transaction-script.ts'
 import { FEATURE_PREFIX, HTTP_TOKEN, type NotedFeatures } from './fixture.ts'
 
 export interface FeatureNodes {
@@ -67,7 +72,7 @@ export async function produceValue(cluster: Cluster, topic: string, text: string
 }
 
 /** Polls for the expected values, because a commit is acknowledged before its markers are written. */
-export async function untilValues(cluster: Cluster, topic: string, expected: readonly string[]): Promise<void> {
+export async function waitForValues(cluster: Cluster, topic: string, expected: readonly string[]): Promise<void> {
   const values = await waitFor(`the records of ${topic}`, TIMEOUT_MS, async () => {
     const read = await valuesOf(cluster, topic)
     return read.length < expected.length ? undefined : read
@@ -88,7 +93,7 @@ export async function fillFeatures(nodes: FeatureNodes, replicationFactor: numbe
     [1, ['a', 'b']],
     [2, ['c']],
   ] as const) {
-    const producer = await initialized(cluster, `version-${protocol}`, { protocol })
+    const producer = await initTransactionalProducer(cluster, `version-${protocol}`, { protocol })
     await transact(producer, { topic: TRANSACTIONAL, values, end: 'commit' })
     await transact(producer, { topic: TRANSACTIONAL, values: ['aborted'], end: 'abort' })
     producer.close()
@@ -98,7 +103,7 @@ export async function fillFeatures(nodes: FeatureNodes, replicationFactor: numbe
     { type: 'group', name: WORKERS.groupId },
     { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' },
   )
-  await workOn(cluster, WORKERS, 3, (value) => value !== 'b')
+  await consumeFromShareGroup(cluster, WORKERS, 3, (value) => value !== 'b')
   await registry(nodes, 'POST /subjects/orders/versions', ORDER_1)
   for (const [subject, schema] of Object.entries(SCHEMAS)) {
     await registry(nodes, `POST /subjects/${subject}/versions`, schema)
@@ -111,7 +116,7 @@ export async function fillFeatures(nodes: FeatureNodes, replicationFactor: numbe
 export async function beginFeatures(
   cluster: Cluster,
 ): Promise<{ readonly noted: NotedFeatures; readonly abort: () => void }> {
-  const open = await initialized(cluster, OPEN_ID)
+  const open = await initTransactionalProducer(cluster, OPEN_ID)
   await transact(open, { topic: TRANSACTIONAL, values: ['open'], end: 'open' })
   await open.sendOffsets(PIPELINE, [{ ...PLACE, offset: 2 }])
   const reader = new GroupConsumer(cluster, {
@@ -154,12 +159,12 @@ export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures
   assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[1], []])
   const further = [{ ...PLACE, offset: 2 }]
   await commitOffsets(new Coordinator(cluster, READERS), READERS, further, noted.member, TIMEOUT_MS)
-  await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
+  await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
   const options = { transactionalId: OPEN_ID, timeoutMs: TIMEOUT_MS }
   const requests = new TransactionRequests(cluster, options)
   await requests.end(2, noted.openTransaction, true, () => assert.fail('an unknown outcome'))
   requests.close()
-  assert.deepEqual((await workOn(cluster, WORKERS, 2)).toSorted(), ['b', 'open'])
+  assert.deepEqual((await consumeFromShareGroup(cluster, WORKERS, 2)).toSorted(), ['b', 'open'])
   const types = new Map((await listAllGroups(cluster)).map(({ groupId, type }) => [groupId, type]))
   assert.deepEqual([types.get(READERS), types.get(WORKERS.groupId)], ['consumer', 'share'])
 
@@ -176,21 +181,21 @@ export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures
 /** On the second start, checks that the changes of `continueFeatures` have persisted too. */
 export async function checkContinued(nodes: FeatureNodes): Promise<void> {
   const { cluster } = nodes
-  await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c', 'open'])
+  await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c', 'open'])
   assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[2], [2]])
   await produceValue(cluster, TRANSACTIONAL, 'last')
-  assert.deepEqual(await workOn(cluster, WORKERS, 1), ['last'])
+  assert.deepEqual(await consumeFromShareGroup(cluster, WORKERS, 1), ['last'])
   await checkSchemas(nodes)
   assert.deepEqual(await registry(nodes, 'GET /subjects/added/versions'), [1])
-  await untilValues(cluster, LINKED, [...LINKED_VALUES, 'own'])
+  await waitForValues(cluster, LINKED, [...LINKED_VALUES, 'own'])
 }
 
 /** Checks the features' state after a restore of the fixture's backup. */
 export async function checkRestored(nodes: FeatureNodes): Promise<void> {
   const { cluster } = nodes
-  await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
+  await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
   const [progress] = await findShareOffsets(cluster, WORKERS.groupId)
   assert.equal(progress?.startOffset, 1, 'the share group resumes at the record that it released')
   await checkSchemas(nodes)
-  await untilValues(cluster, LINKED, LINKED_VALUES)
+  await waitForValues(cluster, LINKED, LINKED_VALUES)
 }

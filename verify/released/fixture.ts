@@ -22,7 +22,7 @@ export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
 export const FEATURE_PREFIX = 'feature.'
 export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
 
-/** One line of records.jsonl. Bytes are encoded by `textOf`. */
+/** One line of records.jsonl. Bytes are encoded by `fixtureTextOf`. */
 export interface NotedRecord {
   readonly topic: string
   readonly partition: number
@@ -105,7 +105,7 @@ export interface Fixture {
 const TEXT_BYTES_MAX = 48
 
 /** Returns short text unchanged, and a digest for other bytes. This encoding must never change, because fixtures store it. */
-export function textOf(bytes: Uint8Array | null): string | null {
+export function fixtureTextOf(bytes: Uint8Array | null): string | null {
   if (bytes === null) return null
   const text = Buffer.from(bytes).toString()
   const isPlain = bytes.length <= TEXT_BYTES_MAX && Buffer.from(text).equals(bytes)
@@ -114,7 +114,7 @@ export function textOf(bytes: Uint8Array | null): string | null {
 }
 
 export function notedHeaders(headers: LogRecord['headers']): NotedRecord['headers'] {
-  return headers.map(({ key, value }) => [textOf(key), textOf(value)] as const)
+  return headers.map(({ key, value }) => [fixtureTextOf(key), fixtureTextOf(value)] as const)
 }
 
 /** Throws if the fixture already exists. `data` is a directory with a subdirectory per node, named after its id. */

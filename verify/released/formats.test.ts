@@ -18,13 +18,13 @@ import { describe, test } from 'node:test'
 import type { MetadataRecord } from '../../src/controller/metadata/metadata-records.ts'
 import { forOlderBuilds } from '../../src/controller/metadata/older-configs.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
-import { type BothBuilds, bothBuilds, type Tables } from './both-builds.ts'
-import { whyMissing } from '../../harness/released/checkout.ts'
+import { type BothBuilds, bothBuilds, type FormatTables } from './both-builds.ts'
+import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { plain } from './formats/format.ts'
 import { FIRST_RELEASE, type Release, RELEASES } from '../../harness/released/releases.ts'
-import { talk } from './talk.ts'
+import { runConversation } from './talk.ts'
 
-const missing = whyMissing()
+const missing = whyReleasesMissing()
 if (missing === undefined) {
   for (const release of RELEASES) compare(release, await bothBuilds(release))
 } else {
@@ -62,11 +62,11 @@ function compareFormats({ today, released }: BothBuilds): void {
 function compareCalls(release: Release, { today, released }: BothBuilds): void {
   for (const [i, { name, heard, learned }] of today.conversations.entries()) {
     test(`RPC: ${name}`, async () => {
-      const expected = await talk(released, released, i)
+      const expected = await runConversation(released, released, i)
       assert.deepEqual(plain(expected.heard), plain(heard))
       assert.deepEqual(plain(expected.learned), plain(learned))
       for (const [asking, serving] of pairs({ today, released })) {
-        assert.deepEqual(plain(await talk(asking, serving, i)), plain(expected))
+        assert.deepEqual(plain(await runConversation(asking, serving, i)), plain(expected))
       }
     })
   }
@@ -79,7 +79,7 @@ function compareCalls(release: Release, { today, released }: BothBuilds): void {
 
 function compareDirectories({ today, released }: BothBuilds): void {
   test('an entire data directory', async () => {
-    const left = (writer: Tables, reader: Tables): Promise<unknown> => {
+    const left = (writer: FormatTables, reader: FormatTables): Promise<unknown> => {
       const simulation = new Simulation(1)
       const host = simulation.host('node')
       const run = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })
@@ -133,7 +133,7 @@ function compareConfigs(release: Release, { today, released }: BothBuilds): void
   }
 }
 
-function pairs({ today, released }: BothBuilds): readonly (readonly [Tables, Tables])[] {
+function pairs({ today, released }: BothBuilds): readonly (readonly [FormatTables, FormatTables])[] {
   return [
     [today, today],
     [today, released],

@@ -12,7 +12,7 @@ import { Level } from '../../src/base/format-level.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { levelOf } from '../../src/controller/metadata/metadata-image.ts'
-import { Moves } from '../../src/server/testing/moves.ts'
+import { SimReassignments } from '../../src/server/testing/moves.ts'
 import { avroRecord, RegistryClient } from '../../src/server/testing/registry-client.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
 import { valuesOf } from '../../src/server/testing/transaction-script.ts'
@@ -27,7 +27,7 @@ const REOPENED_MS = 60_000
 function switchedOff(seed: number) {
   const bounds = { storage: { journalFileBytes: 1 << 20 } }
   const sim = SimCluster.off({ nodes: 1, seed, bounds })
-  return { sim, moves: new Moves(sim, [1, 2, 3]) }
+  return { sim, moves: new SimReassignments(sim, [1, 2, 3]) }
 }
 
 const send = (client: Cluster, topic: string, text: string) =>

@@ -17,12 +17,12 @@ import type { ProducerIdentity } from '../../src/client/producer/produce-batch.t
 import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
 import {
-  initialized,
+  initTransactionalProducer,
   type ScriptedTransaction,
   SMALL_INTERNAL_TOPICS,
   transact,
   valuesOf,
-  workOn,
+  consumeFromShareGroup,
 } from '../../src/server/testing/transaction-script.ts'
 import { packHost, unpackOnHost } from './host-files.ts'
 
@@ -48,9 +48,9 @@ async function write(): Promise<void> {
   const cluster = await SimCluster.start(NODE)
   await cluster.create('t', { configs: { 'segment.bytes': '250000' } })
   const client = cluster.client()
-  const first = await cluster.settle(initialized(client, 'first', { protocol: 1 }))
-  const second = await cluster.settle(initialized(client, 'second'))
-  const open = await cluster.settle(initialized(client, 'open'))
+  const first = await cluster.settle(initTransactionalProducer(client, 'first', { protocol: 1 }))
+  const second = await cluster.settle(initTransactionalProducer(client, 'second'))
+  const open = await cluster.settle(initTransactionalProducer(client, 'open'))
   const add = async (producer: typeof open, values: string[], end: ScriptedTransaction['end']) => {
     await cluster.settle(transact(producer, { topic: 't', values, end, bytes: 100_000 }), 30_000)
     await cluster.pass(100)
@@ -74,7 +74,7 @@ async function write(): Promise<void> {
   const configs = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' }
   await cluster.settle(alterConfig(client, WORKERS_CONFIG, configs))
   await cluster.settle(
-    workOn(client, WORKERS, 3, (value) => value !== 'b'),
+    consumeFromShareGroup(client, WORKERS, 3, (value) => value !== 'b'),
     30_000,
   )
   const reader = new GroupConsumer(client, {
@@ -129,6 +129,6 @@ test('transactions, a consumer group and a share group continue from a directory
   const later = ['open 1', 'd', 'open 2']
   assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b', 'c', ...later])
   assert.deepEqual(await offsetsOf('pipeline'), [2])
-  const delivered = await cluster.settle(workOn(client, WORKERS, 4), 30_000)
+  const delivered = await cluster.settle(consumeFromShareGroup(client, WORKERS, 4), 30_000)
   assert.deepEqual(delivered.toSorted(), ['b', ...later].toSorted())
 })

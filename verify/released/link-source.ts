@@ -8,7 +8,7 @@ import { createTopic } from '../../src/client/admin/topics.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
-import { type FeatureNodes, LINKED, LINKED_VALUES, produceValue, untilValues } from './features.ts'
+import { type FeatureNodes, LINKED, LINKED_VALUES, produceValue, waitForValues } from './features.ts'
 
 export async function linkTopic(program: string, root: string, to: FeatureNodes): Promise<void> {
   const port = await freePorts(2)
@@ -24,7 +24,7 @@ export async function linkTopic(program: string, root: string, to: FeatureNodes)
       const [topic] = await describeLinks(to.cluster)
       return (topic?.caughtUpAtMs ?? -1) > 0
     })
-    await untilValues(to.cluster, LINKED, LINKED_VALUES)
+    await waitForValues(to.cluster, LINKED, LINKED_VALUES)
   } finally {
     await link.kill()
     source.close()

@@ -13,7 +13,7 @@ import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import { dataRecordsIn } from '../../src/records/read.ts'
 import { fromLeader } from '../../src/chaos/clients/reading.ts'
-import { type NotedBatch, notedHeaders, type NotedRecord, textOf } from './fixture.ts'
+import { type NotedBatch, notedHeaders, type NotedRecord, fixtureTextOf } from './fixture.ts'
 
 /** Later Produce versions identify topics by id. */
 const PRODUCE_VERSION_MAX = 12
@@ -21,7 +21,7 @@ const ANSWER_MS_MAX = 10_000
 
 type PlacedRecord = ProducerRecord & { readonly partition: number }
 
-export class Notes {
+export class ProduceRecorder {
   readonly #cluster: Cluster
   readonly #producers: Producer[] = []
   #records: NotedRecord[] = []
@@ -56,8 +56,8 @@ export class Notes {
       partition,
       offset: null,
       timestampMs: null,
-      key: textOf(record.key),
-      value: textOf(record.value),
+      key: fixtureTextOf(record.key),
+      value: fixtureTextOf(record.value),
       headers: notedHeaders(headers),
     }
     try {
@@ -82,15 +82,15 @@ export class Notes {
     const records = values.map((value) => ({ key: null, value: Buffer.from(value), timestampMs }))
     const batch = buildBatch(records, { producer: { producerId, producerEpoch, baseSequence: 0 } })
     const place = { topic, partition: 0 }
-    const baseOffset = await sendAsItIs(this.#cluster, place, batch)
+    const baseOffset = await sendRawBatch(this.#cluster, place, batch)
     this.#batches.push({ ...place, baseOffset, base64: Buffer.from(batch).toString('base64') })
     for (const { offset, key, value, headers } of dataRecordsIn(batch)) {
       this.#records.push({
         ...place,
         offset: baseOffset + offset,
         timestampMs,
-        key: textOf(key),
-        value: textOf(value),
+        key: fixtureTextOf(key),
+        value: fixtureTextOf(value),
         headers: notedHeaders(headers),
       })
     }
@@ -112,7 +112,7 @@ export class Notes {
  * Sends an idempotent producer's batch unchanged to the partition's leader, and retries until it is accepted. Resolves with its base
  * offset. Throws KafkaError or RequestError.
  */
-export function sendAsItIs(
+export function sendRawBatch(
   cluster: Cluster,
   { topic, partition }: { readonly topic: string; readonly partition: number },
   batch: Uint8Array,

@@ -9,14 +9,14 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, describe, test } from 'node:test'
 import { waitFor } from '../../harness/wait.ts'
-import { byPlace, listAllGroups } from '../../src/client/admin/groups.ts'
+import { compareTopicPartitions, listAllGroups } from '../../src/client/admin/groups.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../src/client/consumer/group-consumer.ts'
 import { commitOffsets, fetchCommitted } from '../../src/client/consumer/group-offsets.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { here } from '../cluster/restarting.ts'
+import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
 import { differences } from './compare.ts'
 import { describeCluster } from './describe.ts'
 import { checkContinued, checkRestored, continueFeatures } from './features.ts'
@@ -30,10 +30,10 @@ import {
   readFixture,
   unpackData,
 } from './fixture.ts'
-import { Notes, sendAsItIs } from './notes.ts'
+import { ProduceRecorder, sendRawBatch } from './notes.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
-import { type NodesPlace, Reopened } from './reopened.ts'
+import { type FixtureLocation, FixtureCluster } from './reopened.ts'
 import { backupArguments, bucketIn, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 
 const ANSWER_MS_MAX = 20_000
@@ -67,7 +67,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
     const place = { root, raftPort }
     const { stores, features } = fixture.state
     const added = await started(place, fixture, async (nodes) => {
-      if (features !== undefined) await continueFeatures(nodes, features, here)
+      if (features !== undefined) await continueFeatures(nodes, features, CURRENT_EXECUTABLE)
       return writeOn(nodes.cluster, fixture)
     })
     const records = [...fixture.records, ...added]
@@ -81,8 +81,12 @@ async function open(directory: string, raftPort: number): Promise<void> {
 }
 
 /** Starts current nodes on the fixture, checks that all expected data is there, and runs `then`. */
-async function started<T>(place: NodesPlace, fixture: Fixture, then: (nodes: Reopened) => Promise<T>): Promise<T> {
-  const nodes = await Reopened.start(
+async function started<T>(
+  place: FixtureLocation,
+  fixture: Fixture,
+  then: (nodes: FixtureCluster) => Promise<T>,
+): Promise<T> {
+  const nodes = await FixtureCluster.start(
     place,
     fixture.state,
     fixture.state.stores === undefined ? {} : storeConfigs(place.root),
@@ -98,7 +102,7 @@ async function started<T>(place: NodesPlace, fixture: Fixture, then: (nodes: Reo
   return done
 }
 
-async function check(nodes: Reopened, fixture: Fixture): Promise<void> {
+async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
   const { cluster } = nodes
   const { clusterId, topics, brokerConfigs, draining, groups, batches } = fixture.state
   assert.deepEqual(await describeCluster(cluster), { clusterId, topics, brokerConfigs })
@@ -112,7 +116,7 @@ async function check(nodes: Reopened, fixture: Fixture): Promise<void> {
   )
   for (const group of groups) await checkGroup(cluster, group)
   for (const { base64, baseOffset, ...place } of batches) {
-    const again = await sendAsItIs(cluster, place, Buffer.from(base64, 'base64'))
+    const again = await sendRawBatch(cluster, place, Buffer.from(base64, 'base64'))
     assert.equal(again, baseOffset, `a retry to ${place.topic} was not recognised`)
   }
   const read = await readAll(cluster, partitionsOf(fixture.state))
@@ -120,12 +124,16 @@ async function check(nodes: Reopened, fixture: Fixture): Promise<void> {
 }
 
 /** Restores the fixture's backup into an empty node with an empty bucket. */
-async function checkBackup(place: NodesPlace, { state, records }: Fixture, stores: NotedStores): Promise<void> {
+async function checkBackup(place: FixtureLocation, { state, records }: Fixture, stores: NotedStores): Promise<void> {
   const root = path.join(place.root, 'restored')
   mkdirSync(bucketIn(root), { recursive: true })
-  const node = await Reopened.start({ ...place, root }, { endedMs: state.endedMs, nodes: [1] }, storeConfigs(root))
+  const node = await FixtureCluster.start(
+    { ...place, root },
+    { endedMs: state.endedMs, nodes: [1] },
+    storeConfigs(root),
+  )
   try {
-    await runOk(here, ['restore', '--bootstrap', node.bootstrap, ...backupArguments(place.root)])
+    await runOk(CURRENT_EXECUTABLE, ['restore', '--bootstrap', node.bootstrap, ...backupArguments(place.root)])
     assert.deepEqual(await describeSecurity(node.cluster), stores.security)
     const backedUp = records.filter(({ topic, partition, offset }) =>
       stores.backedUp.some(
@@ -146,7 +154,7 @@ async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedG
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, ANSWER_MS_MAX)
   const found = committed.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
-  assert.deepEqual(found.toSorted(byPlace), offsets)
+  assert.deepEqual(found.toSorted(compareTopicPartitions), offsets)
   if (member !== undefined) {
     const committer = { ...member, groupInstanceId: null }
     await commitOffsets(coordinator, groupId, offsets, committer, ANSWER_MS_MAX)
@@ -176,7 +184,7 @@ async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedG
 
 /** Produces one more record to each partition. */
 async function writeOn(cluster: Cluster, fixture: Fixture): Promise<Fixture['records']> {
-  const notes = new Notes(cluster)
+  const notes = new ProduceRecorder(cluster)
   const producer = notes.producer()
   const value = Buffer.from('written by a later build')
   const sent = partitionsOf(fixture.state).map((place) => notes.send(producer, { ...place, key: value, value }))

@@ -7,14 +7,14 @@ import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Chronik } from '../../src/server/chronik.ts'
 import type { NotedState } from './fixture.ts'
 
-export interface NodesPlace {
+export interface FixtureLocation {
   /** The directory that holds each node's data directory, named after its id. */
   readonly root: string
   /** The first node's Raft port. The other nodes use the following ports. */
   readonly raftPort: number
 }
 
-export class Reopened {
+export class FixtureCluster {
   readonly cluster: Cluster
   readonly #nodes: readonly Chronik[]
   /** The errors that the nodes logged. A healthy run has none. */
@@ -29,10 +29,10 @@ export class Reopened {
 
   /** Starts the nodes, on different addresses than they had when the fixture was written. */
   static async start(
-    { root, raftPort }: NodesPlace,
+    { root, raftPort }: FixtureLocation,
     { nodes, joined = [], endedMs }: Pick<NotedState, 'nodes' | 'joined' | 'endedMs'>,
     config: Readonly<Record<string, string>>,
-  ): Promise<Reopened> {
+  ): Promise<FixtureCluster> {
     const complaints: string[] = []
     const world = nodeEnv({ log: { level: 'error', write: (line) => complaints.push(line) } })
     const { clock } = world
@@ -53,7 +53,7 @@ export class Reopened {
         storage: { journalFileBytes: 1 << 20 },
       }),
     )
-    return new Reopened(env, await Promise.all(started), complaints)
+    return new FixtureCluster(env, await Promise.all(started), complaints)
   }
 
   get bootstrap(): string {

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../../src/env/sim/simulation.ts'
-import { loadProducts, type Build, type RunningNode } from '../sim/cluster/builds.ts'
-import { whyMissing } from '../../harness/released/checkout.ts'
+import { loadServerBuilds, type Build, type RunningNode } from '../sim/cluster/builds.ts'
+import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { FIRST_RELEASE } from '../../harness/released/releases.ts'
 
-const missing = whyMissing()
+const missing = whyReleasesMissing()
 const skip = process.env['CI'] !== 'true' && missing
 
 const WAIT_MS = 60_000
@@ -15,7 +15,7 @@ const PEERS = [1, 2, 3].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port:
 
 test('a stopping node waits until released nodes are back, while released nodes stop at once', { skip }, async () => {
   assert.equal(missing, undefined)
-  const products = await loadProducts(FIRST_RELEASE)
+  const products = await loadServerBuilds(FIRST_RELEASE)
   const simulation = new Simulation(1)
   const nodes = new Map<number, RunningNode>()
   const start = async (id: number, build: Build): Promise<void> => {

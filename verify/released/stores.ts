@@ -8,11 +8,11 @@ import { alterQuotas, listQuotas } from '../../src/client/admin/quotas.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { listUsers, setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
-import { type AclBinding, PatternType, Permission, WILDCARD } from '../../src/security/acl-binding.ts'
+import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
 import { ANY_ACL } from '../../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../../src/security/rights.ts'
 import type { NotedSecurity } from './fixture.ts'
-import type { Notes } from './notes.ts'
+import type { ProduceRecorder } from './notes.ts'
 
 export const TIERED_TOPIC = 'tiered'
 
@@ -22,7 +22,7 @@ const ACL: AclBinding = {
   resourceName: 'billing.',
   patternType: PatternType.prefixed,
   principal: 'User:billing',
-  host: WILDCARD,
+  host: ACL_WILDCARD,
   operation: AclOperation.read,
   permission: Permission.allow,
 }
@@ -44,7 +44,7 @@ export function backupArguments(root: string): string[] {
 }
 
 /** Creates a tiered topic with several closed segments, a user, an ACL and a quota. */
-export async function fillStores(cluster: Cluster, notes: Notes, replicas: number): Promise<void> {
+export async function fillStores(cluster: Cluster, notes: ProduceRecorder, replicas: number): Promise<void> {
   const configs = {
     'remote.storage.enable': 'true',
     'retention.ms': '-1',

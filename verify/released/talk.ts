@@ -2,13 +2,13 @@
 
 import { asNodeId, type NodeId } from '../../src/base/brand.ts'
 import { FakeClock } from '../../src/env/testing/fake-clock.ts'
-import type { Tables } from './both-builds.ts'
+import type { FormatTables } from './both-builds.ts'
 
-type Rpc = InstanceType<Tables['Rpc']>
+type Rpc = InstanceType<FormatTables['Rpc']>
 
 const FRAMES_MAX = 100
 
-export interface Talk {
+export interface ConversationTranscript {
   /** Frames, in the order in which they were sent. */
   readonly said: readonly Uint8Array[]
   /** The requests as the serving nodes decoded them. */
@@ -17,12 +17,16 @@ export interface Talk {
 }
 
 /** Runs the conversation with the index `which`. */
-export async function talk(asking: Tables, serving: Tables, which: number): Promise<Talk> {
+export async function runConversation(
+  asking: FormatTables,
+  serving: FormatTables,
+  which: number,
+): Promise<ConversationTranscript> {
   const said: Uint8Array[] = []
   const heard: unknown[] = []
   const timers = new FakeClock()
   const endless = Promise.withResolvers<never>()
-  const deliver = (chunks: readonly Uint8Array[], from: NodeId, to: Rpc, build: Tables): true => {
+  const deliver = (chunks: readonly Uint8Array[], from: NodeId, to: Rpc, build: FormatTables): true => {
     const frame = Buffer.concat(chunks)
     said.push(frame)
     if (said.length > FRAMES_MAX) {

@@ -10,8 +10,8 @@ import { Level } from '../../src/base/format-level.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { MAX_TIMESTAMP } from '../../src/partition/list-offsets.ts'
 import { crcAt, TIMESTAMP_TYPE_BIT } from '../../src/records/batch-header.ts'
-import { foreignBatch, NANOSECONDS } from '../../src/records/testing/boundary-values.ts'
-import { HandLink } from '../../src/server/testing/hand-link.ts'
+import { foreignBatch, NANOSECOND_TIMESTAMP } from '../../src/records/testing/boundary-values.ts'
+import { ManualLink } from '../../src/server/testing/hand-link.ts'
 import { dumpLog } from '../../src/server/testing/linked.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
 import { packHost, unpackOnHost } from './host-files.ts'
@@ -22,7 +22,7 @@ const PLACE = { topic: 't', partition: 0 }
 /** Longer than `write` takes, in simulated time. */
 const WRITING_MS = 60_000
 
-const TIMESTAMPS = [-(2n ** 63n), -5n, NANOSECONDS, 2n ** 63n - 1n]
+const TIMESTAMPS = [-(2n ** 63n), -5n, NANOSECOND_TIMESTAMP, 2n ** 63n - 1n]
 const BATCHES = [...TIMESTAMPS, ...TIMESTAMPS].map((timestamp, offset) =>
   foreignBatch({
     baseOffset: BigInt(offset),
@@ -39,7 +39,7 @@ async function write(): Promise<void> {
   cluster.levels.set(1, { min: Level.FIRST, max: Level.WIDE_BATCH_HEADERS })
   await cluster.boot(1)
   const configs = { 'retention.ms': '-1' }
-  const link = await cluster.settle(HandLink.create(cluster.client(), PLACE.topic, 1, configs))
+  const link = await cluster.settle(ManualLink.create(cluster.client(), PLACE.topic, 1, configs))
   await cluster.settle(link.append(BATCHES.slice(0, TIMESTAMPS.length)))
   await cluster.stop(1)
   await cluster.boot(1)

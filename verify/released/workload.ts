@@ -2,7 +2,7 @@
 
 import { waitFor } from '../../harness/wait.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
-import { byPlace, deleteGroup, describeGroup, listAllGroups } from '../../src/client/admin/groups.ts'
+import { compareTopicPartitions, deleteGroup, describeGroup, listAllGroups } from '../../src/client/admin/groups.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
@@ -12,13 +12,13 @@ import type { Producer } from '../../src/client/producer/producer.ts'
 import { CODECS } from '../../src/records/codecs.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { FEATURE_PREFIX, type NotedGroup } from './fixture.ts'
-import type { Notes } from './notes.ts'
+import type { ProduceRecorder } from './notes.ts'
 import { readAll } from './read-all.ts'
 
 const WAIT_MS_MAX = 300_000
 
 const COMPACTED = 'latest'
-export const SPREAD = 'orders.v1'
+export const MULTI_PARTITION_TOPIC = 'orders.v1'
 const LONE = 'lone'
 const LARGE = 'large'
 /** Large enough to bypass the journal. */
@@ -31,10 +31,10 @@ const SESSION_MS_MAX = 1_800_000
 const bytes = (text: string): Uint8Array => Buffer.from(text)
 
 /** Creates topics of every kind with some records, changes configs, and deletes some data. */
-export async function fill(cluster: Cluster, notes: Notes, nodes: readonly number[]): Promise<void> {
+export async function fillTopics(cluster: Cluster, notes: ProduceRecorder, nodes: readonly number[]): Promise<void> {
   const everywhere = { partitions: 1, replicationFactor: nodes.length }
-  await createTopic(cluster, { ...everywhere, name: SPREAD, partitions: 2 })
-  await growTopic(cluster, SPREAD, 3)
+  await createTopic(cluster, { ...everywhere, name: MULTI_PARTITION_TOPIC, partitions: 2 })
+  await growTopic(cluster, MULTI_PARTITION_TOPIC, 3)
   const stamped = { 'message.timestamp.type': 'LogAppendTime' }
   await createTopic(cluster, { name: LONE, partitions: 3, replicationFactor: 1, configs: stamped })
   await createTopic(cluster, { ...everywhere, name: LARGE })
@@ -62,7 +62,7 @@ export async function fill(cluster: Cluster, notes: Notes, nodes: readonly numbe
 }
 
 async function changeConfigs(cluster: Cluster, nodes: readonly number[]): Promise<void> {
-  const topic = { type: 'topic', name: SPREAD } as const
+  const topic = { type: 'topic', name: MULTI_PARTITION_TOPIC } as const
   await alterConfig(cluster, topic, { 'retention.ms': '86400000', 'segment.bytes': '1048576' })
   await alterConfig(cluster, topic, { 'segment.bytes': null, 'max.message.bytes': '2000000' })
   await alterConfig(cluster, { type: 'broker', name: '' }, { 'log.retention.hours': '100' })
@@ -71,14 +71,14 @@ async function changeConfigs(cluster: Cluster, nodes: readonly number[]): Promis
 }
 
 /** Writes with every codec, and with keys, values and headers that are null, empty, short, long or binary. */
-async function writeAllForms(notes: Notes): Promise<void> {
+async function writeAllForms(notes: ProduceRecorder): Promise<void> {
   const binary = Uint8Array.from({ length: 256 }, (_, i) => i)
   const forms = [null, bytes(''), bytes('some text'), bytes('long '.repeat(50)), binary]
   for (const codec of CODECS) {
     const producer = notes.producer({ codec })
     const sent = forms.map((value, i) =>
       notes.send(producer, {
-        topic: SPREAD,
+        topic: MULTI_PARTITION_TOPIC,
         partition: CODECS.indexOf(codec) % 3,
         key: forms[(i + 1) % forms.length] ?? null,
         value,
@@ -92,7 +92,7 @@ async function writeAllForms(notes: Notes): Promise<void> {
 }
 
 /** Overwrites the same keys until more than a segment is filled. The last round writes tombstones for some of them. */
-async function writeKeys(notes: Notes, rounds: number): Promise<void> {
+async function writeKeys(notes: ProduceRecorder, rounds: number): Promise<void> {
   const producer = notes.producer()
   for (let round = 0; round < rounds; round++) {
     for (let key = 0; key < KEYS; key++) {
@@ -118,7 +118,7 @@ export async function untilCompacted(cluster: Cluster): Promise<void> {
 }
 
 /** Produces small records, and occasionally a large one, until `signal` aborts. Resolves once each is acknowledged or abandoned. */
-export async function load(notes: Notes, signal: AbortSignal): Promise<void> {
+export async function produceUntilAborted(notes: ProduceRecorder, signal: AbortSignal): Promise<void> {
   const producer: Producer = notes.producer({ lingerMs: 0, batchBytes: 4096 })
   const sent: Promise<void>[] = []
   const send = (topic: string, partition: number, key: string | null, value: string): void => {
@@ -126,7 +126,7 @@ export async function load(notes: Notes, signal: AbortSignal): Promise<void> {
     sent.push(notes.send(producer, record))
   }
   for (let i = 0; !signal.aborted; i++) {
-    send(SPREAD, i % 3, null, `order ${i}`)
+    send(MULTI_PARTITION_TOPIC, i % 3, null, `order ${i}`)
     send(LONE, i % 3, `${i}`, `line ${i}`)
     if (i % 2 === 0) send(COMPACTED, 0, `late key ${i % KEYS}`, `load ${i}`)
     if (i % 40 === 10) send(LARGE, 0, null, `large ${i} `.padEnd(LARGE_BYTES, '.'))
@@ -142,7 +142,7 @@ export async function formGroups(
   const open = async (groupId: string, sessionTimeoutMs: number): Promise<GroupConsumer> => {
     const consumer = new GroupConsumer(cluster, {
       groupId,
-      topics: [SPREAD],
+      topics: [MULTI_PARTITION_TOPIC],
       startAt: 'beginning',
       autoCommitMs: undefined,
       sessionTimeoutMs,
@@ -168,7 +168,9 @@ export async function formGroups(
   for (const { groupId } of await listAllGroups(cluster)) {
     if (groupId.startsWith(FEATURE_PREFIX)) continue
     const found = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, 10_000)
-    const offsets = found.map(({ topic, partition, offset }) => ({ topic, partition, offset })).toSorted(byPlace)
+    const offsets = found
+      .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
+      .toSorted(compareTopicPartitions)
     const { memberId, generation: generationId } = member
     const living = groupId === 'living' ? { member: { memberId, generationId } } : {}
     groups.push({ groupId, offsets, ...living })

@@ -18,7 +18,7 @@ import { describeCluster } from './describe.ts'
 import { beginFeatures, fillFeatures, TRANSACTIONAL } from './features.ts'
 import { fixturesDirectory, HTTP_TOKEN, type NotedStores, partitionsOf, writeFixture } from './fixture.ts'
 import { linkTopic } from './link-source.ts'
-import { Notes } from './notes.ts'
+import { ProduceRecorder } from './notes.ts'
 import { findRelease, type Release } from '../../harness/released/releases.ts'
 import {
   backupArguments,
@@ -29,7 +29,7 @@ import {
   storeConfigs,
   TIERED_TOPIC,
 } from './stores.ts'
-import { fill, formGroups, load, SPREAD, untilCompacted } from './workload.ts'
+import { fillTopics, formGroups, produceUntilAborted, MULTI_PARTITION_TOPIC, untilCompacted } from './workload.ts'
 
 interface Kind {
   readonly name: string
@@ -211,9 +211,9 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     ...(hasFeatures ? FEATURE_SETTINGS : {}),
   })
   const { cluster } = nodes
-  const notes = new Notes(cluster)
+  const notes = new ProduceRecorder(cluster)
   try {
-    await fill(cluster, notes, ids)
+    await fillTopics(cluster, notes, ids)
     if (hasStores) await fillStores(cluster, notes, ids.length)
     if (hasFeatures) {
       await fillFeatures(nodes, ids.length)
@@ -221,7 +221,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     }
     if (joined.length > 0) {
       await nodes.join()
-      await nodes.move(SPREAD)
+      await nodes.move(MULTI_PARTITION_TOPIC)
     }
     // A clean stop flushes everything to segments, which can then be compacted.
     await nodes.all((server) => server.stop())
@@ -233,7 +233,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     const draining = ids.slice(1).slice(-1)
     for (const node of draining) await nodes.drain(node)
     const done = new AbortController()
-    const loading = load(notes, done.signal)
+    const loading = produceUntilAborted(notes, done.signal)
     await nodes.killFirst()
     const { groups, member } = await formGroups(cluster)
     const features = hasFeatures ? await beginFeatures(cluster) : undefined

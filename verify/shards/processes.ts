@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test'
 import { waitFor } from '../../harness/wait.ts'
 import { machines, shardPids } from '../../harness/machines.ts'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
-import { releasedBuild, whyMissing } from '../../harness/released/checkout.ts'
+import { releasedBuild, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 const options = { timeout: 900_000 }
@@ -70,7 +70,7 @@ test('a single machine survives crashes, and goes back to one node', options, as
 
 test(
   'a node of the last release gets shards, and its backup is restored to new shards',
-  { ...options, skip: whyMissing() },
+  { ...options, skip: whyReleasesMissing() },
   async (t) => {
     const { root, start, run, status, fill, checkRecords } = await shardedMachines(t)
     const old = await start(1, '', `${releasedBuild(RELEASE_0_2)}/bin/chronik`).ready()

@@ -25,17 +25,17 @@
 
 import { availableParallelism } from 'node:os'
 import { commandLine } from '../../harness/command-line.ts'
-import { whyMissing } from '../../harness/released/checkout.ts'
+import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { findRelease, RELEASES } from '../../harness/released/releases.ts'
 import type { BuildCount } from './cluster/builds.ts'
 import { BUGS, featureOf, FEATURES, PROFILE_NAMES, type ProfileName, profileOf } from './profiles.ts'
 import { RECORDED_FINDINGS } from './recorded-findings.ts'
 import { report, reportCoverage, runBatch, say } from './runner/batch.ts'
-import { type Hunt, hunt } from './runner/hunt.ts'
+import { type BugSearch, searchForBugs } from './runner/hunt.ts'
 import { featuresOf, mixesBuilds } from './runner/plan-seed.ts'
 import { runSeed } from './runner/run.ts'
 import { shrink } from './runner/shrink.ts'
-import type { Task } from './runner/summary.ts'
+import type { SeedTask } from './runner/summary.ts'
 import regressions from './seeds.json' with { type: 'json' }
 import type { Bug } from './world/bug.ts'
 
@@ -65,7 +65,7 @@ async function main(): Promise<number> {
   const features = values.features?.split(',').map((name) => named('features', FEATURES, name).name)
   const mode = modeOf(values.mode ?? (features === undefined ? bug && profileOf(bug) : 'combined') ?? 'full')
   const nodes = values.nodes === undefined ? undefined : Number(values.nodes)
-  const first: Task = { seed: Number(values.seed ?? values.from), mode, features, nodes, bug: bug?.name }
+  const first: SeedTask = { seed: Number(values.seed ?? values.from), mode, features, nodes, bug: bug?.name }
   const jobs = Number(values.jobs)
   if (bug !== undefined && !featuresOf(first).includes(featureOf(bug))) {
     throw new Error(`--bug ${bug.name} needs the feature ${featureOf(bug).name}`)
@@ -73,12 +73,12 @@ async function main(): Promise<number> {
   if (values.bugs) {
     const hunts = (bug === undefined ? BUGS : [bug]).flatMap((one) => huntOf(one, first) ?? [])
     if (hunts.length === 0) throw new Error('no planted bug fits these options')
-    return (await hunt(hunts, { seedsMax: Number(values.seeds ?? 30), jobs })) ? 0 : 1
+    return (await searchForBugs(hunts, { seedsMax: Number(values.seeds ?? 30), jobs })) ? 0 : 1
   }
   const wanted = values.builds === undefined ? undefined : buildsOf(values.builds)
   const needsRelease =
     bug === undefined ? wanted !== 'one' && nodes !== 1 && mixesBuilds(first) : bug.builds !== undefined
-  const missing = needsRelease ? whyMissing() : undefined
+  const missing = needsRelease ? whyReleasesMissing() : undefined
   if (missing !== undefined) {
     const fails = wanted !== undefined || bug !== undefined || process.env['CI'] === 'true'
     say(`upgrades ${fails ? "can't be tried" : 'are left out'}: ${missing}`)
@@ -91,7 +91,7 @@ async function main(): Promise<number> {
     return 2
   }
   const seeds = Array.from({ length: Number(values.seeds) }, (_, i) => ({ ...task, seed: task.seed + i }))
-  const earlier = (values.regressions ? regressions : []).map((one): Task => ({
+  const earlier = (values.regressions ? regressions : []).map((one): SeedTask => ({
     seed: one.seed,
     mode: modeOf(one.mode),
     nodes: one.nodes,
@@ -101,7 +101,7 @@ async function main(): Promise<number> {
   return (await runBatch([...earlier, ...seeds], { jobs, minutes: Number(values.minutes ?? Infinity) })) ? 0 : 1
 }
 
-async function runOne(task: Task, bug: Bug | undefined): Promise<number> {
+async function runOne(task: SeedTask, bug: Bug | undefined): Promise<number> {
   const without = new Set(values.without.split(',').filter(Boolean).map(Number))
   const options = { ...task, without, bug }
   if (values.shrink) return shrink(options, say)
@@ -113,7 +113,7 @@ async function runOne(task: Task, bug: Bug | undefined): Promise<number> {
 }
 
 /** Returns the search for this bug, or undefined if the command line does not select it. */
-function huntOf(bug: Bug, given: Task): Hunt | undefined {
+function huntOf(bug: Bug, given: SeedTask): BugSearch | undefined {
   const task = { ...given, nodes: given.nodes ?? bug.nodes }
   if (given.features !== undefined) return featuresOf(given).includes(featureOf(bug)) ? { bug, task } : undefined
   if (values.recorded || (given.mode === 'combined' && given.bug === undefined)) {

@@ -11,7 +11,7 @@ import { shards } from './features/shards/feature.ts'
 import { tiering } from './features/tiering/feature.ts'
 import { transactions } from './features/transactions/feature.ts'
 import type { Bug } from './world/bug.ts'
-import type { Feature, Needs } from './world/feature.ts'
+import type { Feature, SeedConstraints } from './world/feature.ts'
 
 /**
  * `--features` runs them in this order. Membership comes first, so that the other checks see a stable set of nodes. The link and tiered
@@ -41,7 +41,7 @@ export interface Profile {
   readonly focus?: Feature
   /** The features of one seed, if not all. */
   choose?(seed: number, bug: Bug | undefined): readonly Feature[]
-  needs?(seed: number): Needs
+  needs?(seed: number): SeedConstraints
 }
 
 /** The membership scenarios of the combined profile. In each, partitions keep moving during the faults. */

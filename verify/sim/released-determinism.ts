@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { whyMissing } from '../../harness/released/checkout.ts'
+import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 import { runSeed } from './runner/run.ts'
 
-const missing = whyMissing()
+const missing = whyReleasesMissing()
 const skip = process.env['CI'] !== 'true' && missing
 
 for (const { version } of RELEASES) {

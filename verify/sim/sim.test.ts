@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { BuildCount } from './cluster/builds.ts'
 import { CLUSTER_FAULTS, DAMAGE_FAULTS } from './faults/cluster-faults.ts'
-import { FAULTS, makePlan, type Plan } from './cluster/plan.ts'
+import { SINGLE_NODE_FAULTS, makePlan, type Plan } from './cluster/plan.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
 import { runSeed } from './runner/run.ts'
 import { STORE_FAULTS } from './faults/store-faults.ts'
@@ -32,7 +32,14 @@ test('plans cover every fault, no faults, and clusters of one, three and five no
   const names = new Set(plans.flatMap(({ faults }) => faults.map(({ name }) => name)))
   assert.deepEqual(
     [...names].toSorted(),
-    [...FAULTS, ...CLUSTER_FAULTS, ...DAMAGE_FAULTS, ...STORE_FAULTS, ...BUILD_FAULTS, ...STOP_FAULTS].toSorted(),
+    [
+      ...SINGLE_NODE_FAULTS,
+      ...CLUSTER_FAULTS,
+      ...DAMAGE_FAULTS,
+      ...STORE_FAULTS,
+      ...BUILD_FAULTS,
+      ...STOP_FAULTS,
+    ].toSorted(),
   )
   for (const { faults, builds } of plans) {
     assert.ok(builds !== undefined || faults.length === 0 || faults.length >= 5)

@@ -11,10 +11,10 @@ import { test, type TestContext } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { Program } from '../../harness/program.ts'
 import { CHRONIK } from '../../harness/paths.ts'
-import { ClusterProcesses, PORTS } from '../../src/chaos/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../src/chaos/processes/nodes.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import { createTopic, listTopics } from '../../src/client/admin/topics.ts'
-import { allCommitted } from '../../src/client/admin/all-offsets.ts'
+import { fetchAllGroupOffsets } from '../../src/client/admin/all-offsets.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../src/client/consumer/group-offsets.ts'
@@ -23,12 +23,12 @@ import { Producer } from '../../src/client/producer/producer.ts'
 import { retrying } from '../../src/client/retrying.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { sideBySide } from '../../src/restore/side-by-side.ts'
+import { forEachPipelined } from '../../src/restore/side-by-side.ts'
 import { readLog } from '../../src/server/testing/restored.ts'
-import { type LineQuality, SlowLine } from '../cluster/slow-line.ts'
+import { type NetworkLinkQuality, SlowNetworkLink } from '../cluster/slow-line.ts'
 import { Taps } from '../cluster/taps.ts'
 
-const SLOW: LineQuality = { latencyMs: 250, bitsPerSecond: 5_000_000 }
+const SLOW: NetworkLinkQuality = { latencyMs: 250, bitsPerSecond: 5_000_000 }
 const GROUPS = 2000
 const WIDE_PARTITIONS = 300
 /** Each of these partitions has one batch of almost 1 MB. */
@@ -37,8 +37,8 @@ const STEP_MS_MAX = 300_000
 
 /** Starts a standalone node. CLI commands reach it through the proxy, and the test's own client directly. */
 async function startNode(t: TestContext, directory: string) {
-  const lines = { toNodes: new SlowLine(SLOW), toClients: new SlowLine(SLOW) }
-  const portBase = await freePorts(PORTS)
+  const lines = { toNodes: new SlowNetworkLink(SLOW), toClients: new SlowNetworkLink(SLOW) }
+  const portBase = await freePorts(PORTS_PER_CLUSTER)
   const processes = new ClusterProcesses({
     directory,
     nodes: 1,
@@ -46,7 +46,7 @@ async function startNode(t: TestContext, directory: string) {
     settings: ['--set', 'offsets.topic.num.partitions=3'],
     taps: (cluster) => new Taps(cluster.ids, cluster, undefined, lines),
   })
-  const httpPorts = { kafkaPort: () => processes.httpPort(1), tapPort: () => portBase + PORTS - 1 }
+  const httpPorts = { kafkaPort: () => processes.httpPort(1), tapPort: () => portBase + PORTS_PER_CLUSTER - 1 }
   const httpTap = new Taps([1], httpPorts, undefined, lines)
   const env = nodeEnv()
   const direct = processes.kafka.get(1)!
@@ -76,7 +76,7 @@ async function fill(client: Cluster): Promise<void> {
     )
     await Promise.all(sent)
   }
-  await sideBySide(Array(GROUPS).keys(), (i) => {
+  await forEachPipelined(Array(GROUPS).keys(), (i) => {
     const group = `group-${i}`
     const offsets = [{ topic: 'wide', partition: i % WIDE_PARTITIONS, offset: 1 }]
     return commitOffsets(new Coordinator(client, group), group, offsets, NO_MEMBER, STEP_MS_MAX)
@@ -91,7 +91,7 @@ async function positionsOf(client: Cluster): Promise<readonly string[]> {
       partitions.map(({ partition }) => ({ topic, partition, at: 'end' as const })),
     )
   const ends = await findOffsets(client, places)
-  const groups = await retrying(client, { timeoutMs: STEP_MS_MAX }, () => allCommitted(client))
+  const groups = await retrying(client, { timeoutMs: STEP_MS_MAX }, () => fetchAllGroupOffsets(client))
   return [
     ...ends.map(({ topic, partition, offset }) => `${topic}-${partition} ends at ${offset}`),
     ...groups.flatMap(({ group, topics }) =>

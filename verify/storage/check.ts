@@ -3,7 +3,7 @@
 import { asLogId, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { Store, StoredLog } from '../../src/storage/store.ts'
-import { sameHardState, type Image, type LogModel, type ModelEpoch, type StoreModel } from './model.ts'
+import { sameHardState, type LogImage, type LogModel, type ModelEpoch, type StoreModel } from './model.ts'
 
 export class FuzzFailure extends Error {
   override readonly name = 'FuzzFailure'
@@ -85,7 +85,7 @@ export async function readAll(log: StoredLog, settle: Settle, chance: Prng): Pro
 }
 
 /** Describes how the log differs from `image`, or returns undefined if it matches. */
-function difference(image: Image, log: StoredLog, bytes: Uint8Array): string | undefined {
+function difference(image: LogImage, log: StoredLog, bytes: Uint8Array): string | undefined {
   if (image.end !== log.end.offset) return 'another end'
   if (image.logStart !== log.logStart) return `log start ${image.logStart}`
   if (image.localStart !== Number(log.localStart)) return `local start ${image.localStart}`
@@ -98,7 +98,7 @@ function difference(image: Image, log: StoredLog, bytes: Uint8Array): string | u
   return `${expected.byteLength} bytes, ${at < 0 ? 'too many' : `differing ${describePlace(image, at)}`}`
 }
 
-function describePlace(image: Image, at: number): string {
+function describePlace(image: LogImage, at: number): string {
   let from = 0
   for (const batch of image.batches) {
     if (at < from + batch.bytes.byteLength) return `at byte ${at - from} of the batch at ${batch.base}`
@@ -108,7 +108,7 @@ function describePlace(image: Image, at: number): string {
 }
 
 /** Checks that the segments are contiguous, from at or before the local start to the log end. */
-export function checkSegments(image: Image, log: StoredLog): void {
+export function checkSegments(image: LogImage, log: StoredLog): void {
   expect(log.localStart === image.localStart, `log ${log.id}: bytes from ${log.localStart}, not ${image.localStart}`)
   const segments = log.segments()
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
@@ -124,7 +124,7 @@ export function checkSegments(image: Image, log: StoredLog): void {
 }
 
 /** Checks that a lookup by timestamp returns the offset of the first batch that reaches the timestamp. */
-export async function checkTimestamps(image: Image, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
+export async function checkTimestamps(image: LogImage, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
   if (image.batches.length === 0) return
   const timestampMs = chance.pick(image.batches).maxTimestampMs + chance.between(-1, 1)
   const below = chance.chance(0.5) ? image.end : chance.pick(image.batches).base
@@ -134,7 +134,7 @@ export async function checkTimestamps(image: Image, log: StoredLog, settle: Sett
   expect(found === wanted, `log ${log.id}: timestamp ${timestampMs} below ${below} found at ${found}, not ${wanted}`)
 }
 
-function describe(image: Image): string {
+function describe(image: LogImage): string {
   return `end ${image.end}, start ${image.logStart}, epochs ${describeEpochs(image.epochs)}`
 }
 

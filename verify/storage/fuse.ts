@@ -5,7 +5,7 @@ import type { Prng } from '../../src/env/sim/prng.ts'
 
 const RARE_KINDS = ['syncDirectory', 'rename', 'unlink', 'truncate', 'open', 'sync'] as const
 
-export class Fuse {
+export class CrashCountdown {
   readonly #kind: string | undefined
   #left: number
   #behind: number

@@ -5,12 +5,12 @@ import { asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
 import { summarizeBatches } from '../../src/records/batch-header.ts'
-import { StoreError, type Damage, type StoredLog } from '../../src/storage/store.ts'
+import { StoreError, type DamagedRange, type StoredLog } from '../../src/storage/store.ts'
 import { expect, type Settle } from './check.ts'
-import type { Image, LogModel } from './model.ts'
+import type { LogImage, LogModel } from './model.ts'
 
 /** On a stopped machine, flips a random bit, or deletes or truncates a segment. Returns a description for the notes. */
-export async function harm(host: SimHost, chance: Prng, settle: Settle): Promise<string> {
+export async function damageFiles(host: SimHost, chance: Prng, settle: Settle): Promise<string> {
   const segments = host.files.files().filter(({ path }) => path.endsWith('.log'))
   if (segments.length === 0 || chance.chance(0.5)) {
     const flipped = host.flipBit(chance.chance(0.5) && segments.length > 0 ? /\.log$/ : /./)
@@ -65,12 +65,12 @@ export async function healLog(log: StoredLog, model: LogModel, how: How): Promis
 }
 
 /** Returns a random batch boundary within the damaged range, or 0 if there is none. */
-function borderIn(image: Image, { from, to }: Damage, chance: Prng): number {
+function borderIn(image: LogImage, { from, to }: DamagedRange, chance: Prng): number {
   const borders = image.batches.map((batch) => batch.last + 1).filter((at) => at > from && at <= to)
   return borders.length === 0 ? 0 : chance.pick(borders)
 }
 
-async function repairFirst(log: StoredLog, image: Image, { settle, chance, release }: How): Promise<void> {
+async function repairFirst(log: StoredLog, image: LogImage, { settle, chance, release }: How): Promise<void> {
   const { damage } = log
   if (damage === undefined) return
   // The leader can't supply data that it has released to tiered storage.

@@ -31,7 +31,7 @@ export type ModelChange = { readonly turn: number } & (
       readonly kind: 'install'
       readonly logStart: number
       readonly at: number
-      readonly epochs: Image['epochs']
+      readonly epochs: LogImage['epochs']
       readonly floorEpoch?: number
     }
   | { readonly kind: 'log-start' | 'release'; readonly offset: number }
@@ -48,7 +48,7 @@ const NAMED_BY_POSITION: { readonly [K in ModelChange['kind']]: boolean } = {
 }
 
 /** The content of a log: its batches and its epoch table (law R1). Immutable. */
-export interface Image {
+export interface LogImage {
   readonly epochs: readonly ModelEpoch[]
   /** The log was reset under a floor of this epoch: the hard state's floor is at least that (law R7). */
   readonly floorEpoch?: number | undefined
@@ -59,14 +59,14 @@ export interface Image {
   readonly end: number
 }
 
-export const EMPTY: Image = { epochs: [], batches: [], logStart: 0, localStart: 0, end: 0 }
+export const EMPTY_LOG_IMAGE: LogImage = { epochs: [], batches: [], logStart: 0, localStart: 0, end: 0 }
 
-export function lastEpoch(image: Image): number {
+export function lastEpoch(image: LogImage): number {
   return image.epochs.at(-1)?.epoch ?? -1
 }
 
 /** Applies a change to a log image. This is an independent implementation of law R1. */
-export function applyChange(image: Image, change: ModelChange): Image {
+export function applyChange(image: LogImage, change: ModelChange): LogImage {
   switch (change.kind) {
     case 'batch':
       return { ...image, batches: [...image.batches, change.batch], end: change.batch.last + 1 }
@@ -113,7 +113,7 @@ export function applyChange(image: Image, change: ModelChange): Image {
   }
 }
 
-export function holds(image: Image, position: ModelPosition): boolean {
+export function containsPosition(image: LogImage, position: ModelPosition): boolean {
   const i = image.epochs.findIndex((entry) => entry.epoch === position.epoch)
   const entry = image.epochs[i]
   if (entry === undefined) return false
@@ -126,9 +126,9 @@ export class LogModel {
   readonly incarnation: number
   readonly descriptor: Uint8Array
   /** The image after the first `durableChanges` changes. It is certainly durable once the log's creation is. */
-  #durableImage: Image
+  #durableImage: LogImage
   #changes: ModelChange[] = []
-  #image: Image
+  #image: LogImage
   /** The number of changes that were reported durable. */
   durableChanges = 0
   createDurable: boolean
@@ -148,7 +148,7 @@ export class LogModel {
     id: string,
     incarnation: number,
     options: {
-      readonly image: Image
+      readonly image: LogImage
       readonly hardState: StoredHardState
       readonly createDurable: boolean
       readonly descriptor: Uint8Array
@@ -164,7 +164,7 @@ export class LogModel {
   }
 
   /** The image after all accepted changes. */
-  get image(): Image {
+  get image(): LogImage {
     return this.#image
   }
 
@@ -222,7 +222,7 @@ export class LogModel {
    * Yields the states that a crash may leave, shortest first. A truncation is atomic with the entries accepted after it in the same
    * turn.
    */
-  *candidates(): Generator<Image> {
+  *candidates(): Generator<LogImage> {
     let image = this.#durableImage
     for (let count = this.durableChanges; count <= this.#changes.length; count++) {
       if (count > this.durableChanges) image = applyChange(image, this.#changes[count - 1]!)
@@ -244,7 +244,7 @@ export class LogModel {
   }
 
   /** Resets the model to the recovered state, which is now durable. Everything else is gone. */
-  settle(image: Image, hardState: StoredHardState): void {
+  settle(image: LogImage, hardState: StoredHardState): void {
     this.#durableImage = image
     this.#changes = []
     this.#image = image

@@ -13,11 +13,19 @@ import {
 import { makeBatches } from './batches.ts'
 import { expect, FuzzFailure } from './check.ts'
 import { drawTombstone, drawVoters, raiseFloor } from './membership.ts'
-import { EMPTY, holds, lastEpoch, LogModel, sameHardState, type Image, type StoreModel } from './model.ts'
+import {
+  EMPTY_LOG_IMAGE,
+  containsPosition,
+  lastEpoch,
+  LogModel,
+  sameHardState,
+  type LogImage,
+  type StoreModel,
+} from './model.ts'
 import { pickLogConfig, type Feature, type Plan } from './plan.ts'
 
 /** The context of the operations during one lifetime of the store, from opening it to a crash or close. */
-export interface Life {
+export interface StoreLifetime {
   readonly store: Store
   readonly model: StoreModel
   readonly chance: Prng
@@ -34,7 +42,7 @@ export interface Life {
   readonly counts: Map<string, number>
 }
 
-export type Operation = (life: Life, log: StoredLog, model: LogModel) => void
+export type Operation = (life: StoreLifetime, log: StoredLog, model: LogModel) => void
 
 export function append(large: boolean): Operation {
   return (life, log, model) => {
@@ -70,7 +78,7 @@ export const startEpoch: Operation = (life, log, model) => {
 }
 
 /** Returns an epoch that this log has never used, because an epoch has only one leader and one start. */
-function unusedEpoch(life: Life, model: LogModel): number {
+function unusedEpoch(life: StoreLifetime, model: LogModel): number {
   let epoch = Math.max(lastEpoch(model.image), ...model.usedEpochs) + life.chance.between(1, 4)
   if (epoch < 0) epoch = 0
   model.usedEpochs.add(epoch)
@@ -86,7 +94,7 @@ export const truncate: Operation = (life, log, model) => {
     // A log may start inside a batch, but a truncation never cuts inside one, because the log start is committed.
     .filter((offset) => !image.batches.some(({ base, last }) => base < offset && last >= offset))
     .flatMap((offset) => image.epochs.map(({ epoch }) => ({ epoch, offset })))
-    .filter((position) => holds(image, position))
+    .filter((position) => containsPosition(image, position))
   if (places.length === 0) return
   // Truncate mostly near the end, as in practice.
   const to = chance.chance(0.6) ? chance.pick(places.slice(-6)) : chance.pick(places)
@@ -122,7 +130,7 @@ export const release: Operation = (life, log, model) => {
   releaseTo(life, log, model, life.chance.pick(borders))
 }
 
-export function releaseTo(life: Life, log: StoredLog, model: LogModel, offset: number): void {
+export function releaseTo(life: StoreLifetime, log: StoredLog, model: LogModel, offset: number): void {
   const { image } = model
   log.release(asOffset(offset))
   model.accept({ kind: 'release', offset, turn: life.turn() })
@@ -171,7 +179,7 @@ export const install: Operation = (life, log, model) => {
 }
 
 /** Appends a batch that straddles the log start, as a follower gets it when the leader's log starts inside a batch. */
-function appendStraddling(life: Life, log: StoredLog, model: LogModel): void {
+function appendStraddling(life: StoreLifetime, log: StoredLog, model: LogModel): void {
   const { chance } = life
   const start = log.logStart
   if (start < log.end.offset) return
@@ -205,7 +213,7 @@ export const saveHardState: Operation = (life, log, model) => {
   count(life, 'hard-state')
 }
 
-export function create(life: Life, id: string): void {
+export function create(life: StoreLifetime, id: string): void {
   const { store, model, chance } = life
   const descriptor = chance.bytes(chance.chance(0.02) ? DESCRIPTOR_BYTES_MAX : chance.below(300))
   const options = { directory: `topic-${id}`, config: pickLogConfig(chance), descriptor }
@@ -221,7 +229,7 @@ export function create(life: Life, id: string): void {
   const hardState = model.tombstone(id) ?? { term: 0, votedFor: undefined, suspect: false }
   expect(sameHardState(log.hardState, hardState), 'a new log starts from its tombstone')
   const made = new LogModel(id, log.incarnation, {
-    image: EMPTY,
+    image: EMPTY_LOG_IMAGE,
     hardState,
     createDurable: false,
     descriptor: descriptor.slice(),
@@ -230,7 +238,7 @@ export function create(life: Life, id: string): void {
   descriptor.fill(0)
   model.created(made)
   life.note(`create ${id} as ${log.incarnation}`)
-  listen(life, log, made)
+  trackDurability(life, log, made)
   count(life, 'create')
 }
 
@@ -244,7 +252,7 @@ export const drop: Operation = (life, log, model) => {
 }
 
 /** Passes the log's durable positions to the model, which then requires them to survive a crash. */
-export function listen(life: Life, log: StoredLog, model: LogModel): void {
+export function trackDurability(life: StoreLifetime, log: StoredLog, model: LogModel): void {
   log.onDurable((durable) => {
     if (!life.alive()) return
     const { epoch, offset } = durable
@@ -308,7 +316,7 @@ export const read: Operation = (life, log, model) => {
 }
 
 function checkRead(
-  images: { readonly before: Image; readonly now: Image },
+  images: { readonly before: LogImage; readonly now: LogImage },
   request: { readonly from: number; readonly below: number; readonly maxBytes: number },
   got: StoredBytes,
 ): void {
@@ -358,7 +366,7 @@ export const latestSnapshot: Operation = (life, log, model) => {
       if (found === undefined || model.accepted !== accepted || model.dropped) return
       const { epoch, offset } = found.at
       expect(offset <= upTo, `snapshot at ${offset} asked up to ${upTo}`)
-      expect(holds(model.image, found.at), `snapshot at (${epoch}, ${offset}), which the log lacks`)
+      expect(containsPosition(model.image, found.at), `snapshot at (${epoch}, ${offset}), which the log lacks`)
       const saved = model.snapshots.get(`${epoch}@${offset}`) ?? []
       const same = saved.some((bytes) => Buffer.from(bytes).equals(found.bytes))
       expect(same, `snapshot at (${epoch}, ${offset}) was never saved so`)
@@ -384,7 +392,7 @@ export const rewrite: Operation = (life, log) => {
   life.watch(rewriteRange(life, log, range))
 }
 
-async function rewriteRange(life: Life, log: StoredLog, range: SegmentRange): Promise<void> {
+async function rewriteRange(life: StoreLifetime, log: StoredLog, range: SegmentRange): Promise<void> {
   const gone = (error: unknown): undefined => {
     const codes = ['closed', 'offset-out-of-range', 'not-local', 'storage-full']
     const known = error instanceof StoreError && codes.includes(error.code)
@@ -421,7 +429,7 @@ export const configure: Operation = (life, log) => {
 }
 
 /** The operations, each with its weight and the feature that enables it. */
-export const WEIGHTED: readonly (readonly [number, Operation, Feature?])[] = [
+export const WEIGHTED_OPERATIONS: readonly (readonly [number, Operation, Feature?])[] = [
   [10, append(false)],
   [4, append(true), 'large'],
   [1, startEpoch],
@@ -438,6 +446,6 @@ export const WEIGHTED: readonly (readonly [number, Operation, Feature?])[] = [
   [0.3, configure],
 ]
 
-function count(life: Life, what: string): void {
+function count(life: StoreLifetime, what: string): void {
   life.counts.set(what, (life.counts.get(what) ?? 0) + 1)
 }

@@ -8,11 +8,11 @@ import { KNOWN_LEVELS, Level } from '../../src/base/format-level.ts'
 import { openStore } from '../../src/storage/open-store.ts'
 import { StoreError, type Store, type StoredLog } from '../../src/storage/store.ts'
 import { checkRecovered, checkSegments, checkTimestamps, expect, FuzzFailure, readAll } from './check.ts'
-import { Fuse } from './fuse.ts'
-import { harm, healLog } from './heal.ts'
+import { CrashCountdown } from './fuse.ts'
+import { damageFiles, healLog } from './heal.ts'
 import { StoreModel, type LogModel } from './model.ts'
 import * as operations from './operations.ts'
-import type { Life, Operation } from './operations.ts'
+import type { StoreLifetime, Operation } from './operations.ts'
 import { makePlan, type CrashAt, type Feature, type FuzzOptions, type Plan } from './plan.ts'
 
 const DIRECTORY = '/data'
@@ -60,7 +60,7 @@ class FuzzRun {
   #failure: { readonly error: unknown } | undefined
   /** Whether faults are active that may end the process through `fatal`. */
   #mayDie = false
-  #fuse: Fuse | undefined
+  #fuse: CrashCountdown | undefined
   readonly #crashAt: CrashAt | undefined
   /** The number of disk steps in each process lifetime. */
   readonly #steps: number[] = []
@@ -130,7 +130,7 @@ class FuzzRun {
     this.#host.kill()
     const { chance } = this.#simulation
     for (let times = chance.between(1, 3); times > 0; times--) {
-      this.#note(await harm(this.#host, chance, this.#settle))
+      this.#note(await damageFiles(this.#host, chance, this.#settle))
     }
     this.#count('damaged')
     for (let attempt = 0; ; attempt++) {
@@ -162,7 +162,7 @@ class FuzzRun {
       return false
     }
     const life = this.#life(store)
-    if (interrupted && chance.chance(0.6)) this.#fuse = new Fuse(chance, chance.pick([5, 20, 80]))
+    if (interrupted && chance.chance(0.6)) this.#fuse = new CrashCountdown(chance, chance.pick([5, 20, 80]))
     for (const log of store.logs()) {
       const model = this.#liveModel(log)
       const release = (to: number): void => operations.releaseTo(life, log, model, to)
@@ -203,8 +203,8 @@ class FuzzRun {
     const level = this.#on('membership') ? KNOWN_LEVELS.max : this.#on('release') ? Level.TIERS : 0
     if (store.level < level) await this.#await(store.raiseLevel(level))
     const life = this.#life(store)
-    for (const log of store.logs()) operations.listen(life, log, this.#liveModel(log))
-    if (chance.chance(0.75)) this.#fuse = new Fuse(chance, chance.pick([10, 100, 1_000]))
+    for (const log of store.logs()) operations.trackDurability(life, log, this.#liveModel(log))
+    if (chance.chance(0.75)) this.#fuse = new CrashCountdown(chance, chance.pick([10, 100, 1_000]))
     await this.#work(life)
     await this.#calmDown(life)
     if (this.#on('close') && chance.chance(0.4)) {
@@ -217,7 +217,7 @@ class FuzzRun {
 
   async #crashInRecovery(): Promise<void> {
     const { chance } = this.#simulation
-    this.#fuse = new Fuse(chance, chance.pick([5, 20, 80]))
+    this.#fuse = new CrashCountdown(chance, chance.pick([5, 20, 80]))
     const full = this.#on('full-disk') && chance.chance(0.2)
     const { files } = this.#host
     if (full) files.capacityBytes = files.usedBytes + chance.pick([0, 1_000, 10_000])
@@ -262,7 +262,7 @@ class FuzzRun {
     this.#generation = store.generation
   }
 
-  async #work(life: Life): Promise<void> {
+  async #work(life: StoreLifetime): Promise<void> {
     const { chance } = life
     for (let done = 0; done < this.#plan.operations;) {
       this.#turn++
@@ -276,7 +276,7 @@ class FuzzRun {
     }
   }
 
-  #operate(life: Life): void {
+  #operate(life: StoreLifetime): void {
     const { chance } = life
     const id = `log-${chance.below(this.#plan.logs)}`
     const log = [...life.store.logs()].find((one) => one.id === id)
@@ -287,8 +287,8 @@ class FuzzRun {
     this.#pickOperation(life)(life, log, this.#liveModel(log))
   }
 
-  #pickOperation(life: Life): Operation {
-    const usable = operations.WEIGHTED.filter(([, , feature]) => feature === undefined || this.#on(feature))
+  #pickOperation(life: StoreLifetime): Operation {
+    const usable = operations.WEIGHTED_OPERATIONS.filter(([, , feature]) => feature === undefined || this.#on(feature))
     let draw = life.chance.float() * usable.reduce((sum, [weight]) => sum + weight, 0)
     for (const [weight, operation] of usable) {
       draw -= weight
@@ -297,7 +297,7 @@ class FuzzRun {
     return operations.append(false)
   }
 
-  async #flush(life: Life): Promise<void> {
+  async #flush(life: StoreLifetime): Promise<void> {
     this.#endFullDisk()
     const flushed = this.#model.flushing()
     const flushing = life.store.flush()
@@ -342,7 +342,7 @@ class FuzzRun {
   }
 
   /** Frees disk space, and checks that the store accepts appends again, makes them durable, and still matches the model. */
-  async #calmDown(life: Life): Promise<void> {
+  async #calmDown(life: StoreLifetime): Promise<void> {
     const { store } = life
     const fullBefore = store.full
     this.#endFullDisk()
@@ -401,7 +401,7 @@ class FuzzRun {
     return model
   }
 
-  #life(store: Store): Life {
+  #life(store: Store): StoreLifetime {
     const simulation = this.#simulation
     const report = (error: unknown): void => {
       this.#failure ??= { error }

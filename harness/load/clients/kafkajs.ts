@@ -4,7 +4,7 @@
 // the earlier's sequence number and falsely report success. For the same reason, a producer is discarded after a failure.
 
 import kafkajs from 'kafkajs'
-import { Load, loadArguments, type LoadRecord } from '../../../src/chaos/clients/load.ts'
+import { LoadGenerator, loadArguments, type LoadRecord } from '../../../src/chaos/clients/load.ts'
 
 interface Waiting {
   readonly record: LoadRecord
@@ -82,7 +82,7 @@ class Lane {
 
 process.removeAllListeners('warning') // kafkajs occasionally sets a negative timeout, which makes Node warn
 const lanes = Array.from({ length: given.partitions }, () => new Lane())
-const load = new Load(given, (record) => {
+const load = new LoadGenerator(given, (record) => {
   return new Promise((resolve, reject) => lanes[record.partition]?.add({ record, resolve, reject }))
 })
 await Promise.all(lanes.map((lane) => lane.connected()))

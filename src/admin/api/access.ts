@@ -1,33 +1,33 @@
 // Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
-import { operationName } from '../../security/acl-binding.ts'
-import { type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
-import { type AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
-import type { CallerVisit } from '../callers/visit.ts'
+import { aclOperationName } from '../../security/acl-binding.ts'
+import { type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
+import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
+import type { RequestIdentity } from '../callers/visit.ts'
 import { ApiError } from '../errors.ts'
-import type { May, Operation } from './operation.ts'
+import type { IsAuthorized, Operation } from './operation.ts'
 import type { NodeQuotas } from './quota-meter.ts'
 
 /** A request as the authorizer sees it. */
 export interface Caller {
   readonly requester: Requester
   readonly authorizer: Authorizer
-  readonly visit: CallerVisit
+  readonly visit: RequestIdentity
   readonly quotas: NodeQuotas | undefined
 }
 
 /** The authorization checks of one request's handler. Denials are not logged, because most only filter an item from a list. */
-export class HandlerQuestions {
+export class HandlerAuthorizer {
   readonly #caller: Pick<Caller, 'requester' | 'authorizer'>
-  #lastDenied: Parameters<May> | undefined
+  #lastDenied: Parameters<IsAuthorized> | undefined
 
   constructor(caller: Pick<Caller, 'requester' | 'authorizer'>) {
     this.#caller = caller
   }
 
-  readonly may: May = (operation, resource, name) => {
+  readonly may: IsAuthorized = (operation, resource, name) => {
     const { requester, authorizer } = this.#caller
-    if (quietly(authorizer).allows(requester, operation, resource, name)) return true
+    if (withoutDenialLogging(authorizer).allows(requester, operation, resource, name)) return true
     this.#lastDenied = [operation, resource, name]
     return false
   }
@@ -40,7 +40,7 @@ export class HandlerQuestions {
 }
 
 /** Throws ApiError if the caller lacks a permission that the operation as a whole requires. */
-export function checkNeeds(
+export function authorizeOperation(
   { needs }: Operation,
   params: Readonly<Record<string, string>>,
   { requester, authorizer }: Pick<Caller, 'requester' | 'authorizer'>,
@@ -48,10 +48,10 @@ export function checkNeeds(
   if (needs === 'nothing') return
   const check = (operation: AclOperation, resource: AclResource, name: string): void => {
     if (!authorizer.allows(requester, operation, resource, name)) {
-      throw notAllowed(operation, resource, name)
+      throw authorizationError(operation, resource, name)
     }
   }
-  if ('request' in needs) return check(needs.request, AclResource.cluster, CLUSTER_NAME)
+  if ('request' in needs) return check(needs.request, AclResource.cluster, CLUSTER_RESOURCE_NAME)
   if (!('named' in needs)) return
   const [name = ''] = Object.values(params)
   if ('topic' in needs.named) check(needs.named.topic, AclResource.topic, name)
@@ -60,9 +60,9 @@ export function checkNeeds(
 }
 
 /** The error does not reveal whether the resource exists. */
-export function notAllowed(operation: AclOperation, resource: AclResource, name: string): ApiError {
+export function authorizationError(operation: AclOperation, resource: AclResource, name: string): ApiError {
   const message = (what: string): string =>
-    `not authorized to access ${what}: the ACL operation ${operationName(operation)} is required`
+    `not authorized to access ${what}: the ACL operation ${aclOperationName(operation)} is required`
   switch (resource) {
     case AclResource.topic:
       return new ApiError('TOPIC_AUTHORIZATION_FAILED', message(`topic ${name}`))
@@ -76,17 +76,17 @@ export function notAllowed(operation: AclOperation, resource: AclResource, name:
 }
 
 /** Yields the chunks of a streamed response for as long as the caller stays authenticated and authorized. */
-export async function* whileAllowed(
+export async function* streamWhileAuthorized(
   pieces: AsyncIterable<string>,
   operation: Operation,
   params: Readonly<Record<string, string>>,
   { requester, authorizer, visit }: Caller,
 ): AsyncIterable<string> {
-  const quiet = quietly(authorizer)
+  const quiet = withoutDenialLogging(authorizer)
   for await (const piece of pieces) {
     if (!visit.holds) return
     try {
-      checkNeeds(operation, params, { requester, authorizer: quiet })
+      authorizeOperation(operation, params, { requester, authorizer: quiet })
     } catch (error) {
       if (error instanceof ApiError) return
       throw error

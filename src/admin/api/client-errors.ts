@@ -6,7 +6,7 @@ import { TooManyPartsError } from '../../records/read.ts'
 import { ApiError, statusOfError } from '../errors.ts'
 
 /** Converts a Kafka client error to an ApiError. Returns undefined for any other error, which indicates a bug. */
-export function fromClient(error: unknown): ApiError | undefined {
+export function apiErrorOfClientError(error: unknown): ApiError | undefined {
   if (error instanceof KafkaError) {
     const status = statusOfError(error.error, error.retriable)
     return new ApiError(error.error, error.explanation, { status })

@@ -1,7 +1,7 @@
 // Tests a condition on the keys or values of records, and counts those that it could not test, so that an empty result can be explained.
 
-import { nearest } from '../../base/nearest.ts'
-import { type FramedRecord, isFramed, type RecordPart } from '../../schemas/records/decoder.ts'
+import { nearestName } from '../../base/nearest.ts'
+import { type FramedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { compareDecimals, type Decimal, decimalOf } from './decimals.ts'
 import { type FieldCondition, type ComparisonOperator, pathOf } from './field-condition.ts'
 import { plainTextOf } from './record-json.ts'
@@ -63,7 +63,7 @@ export class FieldFilter {
     const { steps } = this.#condition
     const name = steps.at(-1)?.toLowerCase()
     const [sameName] = [...this.#paths].find(([, one]) => one.at(-1)?.toLowerCase() === name) ?? []
-    return sameName ?? nearest(pathOf(steps).slice(0, EXCERPT_CHARACTERS), [...this.#paths.keys()])
+    return sameName ?? nearestName(pathOf(steps).slice(0, EXCERPT_CHARACTERS), [...this.#paths.keys()])
   }
 
   matches(record: FramedRecord): boolean {
@@ -87,7 +87,7 @@ export class FieldFilter {
     const root = isWhole || /^[{[]/.test(json) ? parsed(json) : undefined
     if (root === undefined) {
       // A decoded number or string still has its schema id header.
-      if (isFramed(record, this.#part) && parsed(json) === undefined) return 'encoded'
+      if (hasSchemaIdFraming(record, this.#part) && parsed(json) === undefined) return 'encoded'
       if (plainTextOf(bytes) === undefined) return 'binary'
       return isWhole ? this.#compare(text, text) : 'notJson'
     }

@@ -4,7 +4,7 @@ import { partitionsWithoutCommit } from '../../client/admin/groups.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { type DescribedGroup, describeGroupsAt } from '../../client/admin/group-descriptions.ts'
-import { groupsOfNode, isComplete } from '../../client/admin/group-list.ts'
+import { groupsOfNode, coversAllCoordinatorPartitions } from '../../client/admin/group-list.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
@@ -12,14 +12,14 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { OFFSETS_TOPIC } from '../../controller/metadata/metadata-image.ts'
-import type { Here } from './here.ts'
-import { type Lags, lagsOf, sumOfKnown, uncommittedOf } from './lag.ts'
+import type { ApiContext } from './here.ts'
+import { type Lags, lagsOf, sumOfKnown, fetchUncommittedTotals } from './lag.ts'
 import { askNode } from './leaders.ts'
-import type { AnswerOf, May } from './operation.ts'
+import type { OperationResponse, IsAuthorized } from './operation.ts'
 import { GROUP_STATES, type groupOperations } from './operations/groups.ts'
 import { mayDescribeGroup, mayDescribeTopic } from './visible.ts'
 
-type GroupRow = AnswerOf<(typeof groupOperations)['groups']>['groups'][number]
+type GroupRow = OperationResponse<(typeof groupOperations)['groups']>['groups'][number]
 type State = GroupRow['state']
 
 /** This OffsetFetch version supports multiple groups. Later versions identify topics by id only. */
@@ -42,7 +42,7 @@ export interface GroupList {
   readonly complete: boolean
 }
 
-export async function listGroupsOf(here: Here): Promise<GroupList> {
+export async function listGroupsOf(here: ApiContext): Promise<GroupList> {
   const { nodes } = here.admin.view()
   const lists = await Promise.all(
     nodes.map(async ({ nodeId }) => {
@@ -57,18 +57,18 @@ export async function listGroupsOf(here: Here): Promise<GroupList> {
     coordinators: new Map(
       lists.flatMap(({ nodeId, list }) => (list?.groups ?? []).map(({ groupId }) => [groupId, nodeId] as const)),
     ),
-    complete: isComplete([...told, known]),
+    complete: coversAllCoordinatorPartitions([...told, known]),
   }
 }
 
-const partitionsKnown = ({ admin }: Here): number => admin.partitionsOf(OFFSETS_TOPIC).length
+const partitionsKnown = ({ admin }: ApiContext): number => admin.partitionsOf(OFFSETS_TOPIC).length
 
 /** With `topic`, returns only the groups that consume that topic, with their lag on it. */
-export async function summariesOf(
-  here: Here,
+export async function fetchGroupSummaries(
+  here: ApiContext,
   groupIds: readonly string[],
   coordinators: ReadonlyMap<string, number>,
-  { may, topic }: { readonly may: May; readonly topic?: string | undefined },
+  { may, topic }: { readonly may: IsAuthorized; readonly topic?: string | undefined },
 ): Promise<{ readonly groups: readonly GroupRow[]; readonly complete: boolean }> {
   /** The value is undefined if the group has been deleted since it was listed. */
   const groups = new Map<string, DescribedGroup | undefined>()
@@ -82,8 +82,8 @@ export async function summariesOf(
           ids.filter((id) => mayDescribeGroup(may, id)),
           (id) => (groups.get(id)?.type === 'share' ? 'share' : 'consumer'),
         )
-        await askCommitted(connection, consumer, committed)
-        await askShareOffsets(connection, share, committed)
+        await collectCommittedOffsets(connection, consumer, committed)
+        await collectShareOffsets(connection, share, committed)
       }),
     ),
   )
@@ -104,20 +104,20 @@ export async function summariesOf(
   }
   const [lags, uncommitted] = await Promise.all([
     lagsOf(here, positions),
-    uncommittedOf(here, [...omitted.values()].flat()),
+    fetchUncommittedTotals(here, [...omitted.values()].flat()),
   ])
   const rows: GroupRow[] = []
   for (const id of groupIds) {
     const group = groups.get(id)
     if (group === undefined) continue
     const there = offsets.get(id)
-    if (topic !== undefined && there?.length === 0 && !hasNow(group, topic)) continue
+    if (topic !== undefined && there?.length === 0 && !isAssignedTopic(group, topic)) continue
     // ListGroups reveals the id and the state. The other fields require permission for DescribeGroups.
     const isDescribable = mayDescribeGroup(may, id)
     rows.push({
       id,
       type: group.type,
-      state: stateOf(group.state),
+      state: parseGroupState(group.state),
       protocol: isDescribable ? group.protocol : '',
       members: isDescribable ? group.members.length : null,
       coordinator: coordinators.get(id) ?? null,
@@ -142,22 +142,27 @@ async function keepTopics(
   }
 }
 
-function hasNow({ members }: DescribedGroup, topic: string): boolean {
+function isAssignedTopic({ members }: DescribedGroup, topic: string): boolean {
   return members.some(({ assignment }) => assignment.some((one) => one.topic === topic))
 }
 
 /** Whether the partition still exists. A group may have offsets for deleted topics. */
-export function exists({ admin }: Here, { topic, partition }: TopicPartition): boolean {
+export function partitionExists({ admin }: ApiContext, { topic, partition }: TopicPartition): boolean {
   return partition < admin.partitionCount(topic)
 }
 
-async function lagOf(here: Here, turns: Turns, partitions: readonly Committed[], lags: Lags): Promise<number | null> {
+async function lagOf(
+  here: ApiContext,
+  turns: Turns,
+  partitions: readonly Committed[],
+  lags: Lags,
+): Promise<number | null> {
   await turns.take(partitions.length / OFFSETS_PER_STEP)
-  const existing = partitions.filter((one) => exists(here, one))
+  const existing = partitions.filter((one) => partitionExists(here, one))
   return sumOfKnown(existing.map((one) => (one.shareLag === undefined ? lags.lagOf(one) : one.shareLag)))
 }
 
-export function stateOf(text: string): State {
+export function parseGroupState(text: string): State {
   return GROUP_STATES.find((state) => state === text) ?? 'Dead'
 }
 
@@ -183,7 +188,7 @@ interface Committed extends TopicPartition {
 }
 
 /** Leaves out the groups for which the request fails, and the partitions that no member has fetched from. */
-async function askShareOffsets(
+async function collectShareOffsets(
   connection: BrokerConnection,
   groupIds: readonly string[],
   found: Map<string, readonly Committed[]>,
@@ -205,7 +210,7 @@ async function askShareOffsets(
 }
 
 /** The number of offsets per group is not known in advance, so each batch is sized from the average so far. */
-async function askCommitted(
+async function collectCommittedOffsets(
   connection: BrokerConnection,
   groupIds: readonly string[],
   found: Map<string, readonly Committed[]>,

@@ -1,26 +1,30 @@
 // The position of one group in each of its partitions: committed offsets, or a share group's start offsets and delivery counts.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
-import { partitionsWithoutCommit, unstartedQueue } from '../../client/admin/groups.ts'
+import { partitionsWithoutCommit, emptyShareProgress } from '../../client/admin/groups.ts'
 import type { Coordinator } from '../../client/coordinator.ts'
 import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
-import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { byCodeUnit } from '../names.ts'
-import type { Here } from './here.ts'
+import type { ApiContext } from './here.ts'
 import { lagsOf, sumOfKnown } from './lag.ts'
-import { endsOf } from './leaders.ts'
-import type { AnswerOf } from './operation.ts'
+import { fetchHighWatermarks } from './leaders.ts'
+import type { OperationResponse } from './operation.ts'
 import type { groupOperations } from './operations/groups.ts'
 
-export type OffsetRow = AnswerOf<(typeof groupOperations)['group']>['offsets'][number]
+export type OffsetRow = OperationResponse<(typeof groupOperations)['group']>['offsets'][number]
 type QueueFigures = NonNullable<OffsetRow['queue']>
 type Place = Omit<OffsetRow, 'end' | 'lag' | 'queue'>
 
 /** Sorted by topic and partition. */
-export async function offsetRowsOf(here: Here, group: DescribedGroup, coordinator: Coordinator): Promise<OffsetRow[]> {
+export async function offsetRowsOf(
+  here: ApiContext,
+  group: DescribedGroup,
+  coordinator: Coordinator,
+): Promise<OffsetRow[]> {
   const rows = await (group.type === 'share' ? shareRows(here, group) : consumerRows(here, group, coordinator))
   const byTopic = new Map<string, Record<number, OffsetRow>>()
   for await (const row of new Turns(here.timers).each(rows)) {
@@ -33,7 +37,7 @@ export async function offsetRowsOf(here: Here, group: DescribedGroup, coordinato
 }
 
 async function consumerRows(
-  here: Here,
+  here: ApiContext,
   { groupId, members }: DescribedGroup,
   coordinator: Coordinator,
 ): Promise<OffsetRow[]> {
@@ -43,17 +47,17 @@ async function consumerRows(
   const places = new Map<string, Place>()
   for await (const { topic, partition, offset, metadata } of turns.each(committed)) {
     const place = { topic, partition, committed: offset, metadata, member: null }
-    places.set(keyOf(place), place)
+    places.set(clientPartitionKey(place), place)
   }
   for (const { memberId, assignment } of members) {
     for await (const { topic, partition } of turns.each(assignment)) {
       const at = { topic, partition }
-      const known = places.get(keyOf(at)) ?? { ...at, committed: null, metadata: null }
-      places.set(keyOf(at), { ...known, member: memberId })
+      const known = places.get(clientPartitionKey(at)) ?? { ...at, committed: null, metadata: null }
+      places.set(clientPartitionKey(at), { ...known, member: memberId })
     }
   }
   for await (const at of turns.each(otherPartitions(here, [...places.values()]))) {
-    places.set(keyOf(at), { ...at, committed: null, metadata: null, member: null })
+    places.set(clientPartitionKey(at), { ...at, committed: null, metadata: null, member: null })
   }
   const lags = await lagsOf(here, places.values())
   return Array.from(places.values(), (place) => ({
@@ -65,14 +69,14 @@ async function consumerRows(
 }
 
 /** Returns the remaining partitions of the topics in `listed`. */
-function otherPartitions({ admin }: Here, listed: readonly TopicPartition[]): TopicPartition[] {
+function otherPartitions({ admin }: ApiContext, listed: readonly TopicPartition[]): TopicPartition[] {
   return partitionsWithoutCommit(listed, [], (topic) => admin.partitionCount(topic))
 }
 
-async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<OffsetRow[]> {
+async function shareRows(here: ApiContext, { groupId }: DescribedGroup): Promise<OffsetRow[]> {
   const known = await findShareOffsets(here.kafka.cluster, groupId)
-  const progress = [...known, ...otherPartitions(here, known).map(unstartedQueue)]
-  const ends = await endsOf(here, progress)
+  const progress = [...known, ...otherPartitions(here, known).map(emptyShareProgress)]
+  const ends = await fetchHighWatermarks(here, progress)
   return progress.map(({ topic, partition, startOffset, lag, ...figures }) => ({
     topic,
     partition,
@@ -80,7 +84,7 @@ async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<Offse
     metadata: null,
     member: null,
     lag,
-    end: ends.get(keyOf({ topic, partition })) ?? null,
+    end: ends.get(clientPartitionKey({ topic, partition })) ?? null,
     queue: {
       waiting: lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),
       inFlight: figures.inFlight,

@@ -15,11 +15,11 @@ import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { Requester } from '../../security/authorizer.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
-import type { Feed } from '../watch/feed.ts'
-import type { AnswerOf, May, Operation, OperationInput, Visit } from './operation.ts'
+import type { ClusterEventStream } from '../watch/feed.ts'
+import type { OperationResponse, IsAuthorized, Operation, OperationInput, CallerIdentity } from './operation.ts'
 import type { QuotaMeter } from './quota-meter.ts'
 
-export interface Here {
+export interface ApiContext {
   readonly admin: ClusterAdmin
   /** The metadata, and a method for every controller command. */
   readonly controller: MetadataView
@@ -33,14 +33,14 @@ export interface Here {
   readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
   readonly links: Pick<LinkedTopics, 'names' | 'status' | 'problems' | 'hasReport'>
   readonly watch: ClusterWatch
-  readonly feed: Feed
+  readonly feed: ClusterEventStream
   readonly reports: ChaosReports
   /** Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes. */
   readonly scans: Limiter
 }
 
 /** Runs `scan` once `scans` has a free slot. */
-export function withScanSlot<T>({ scans }: Here, scan: () => Promise<T>): Promise<T> {
+export function withScanSlot<T>({ scans }: ApiContext, scan: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     scans.run(
       () =>
@@ -55,17 +55,17 @@ export function withScanSlot<T>({ scans }: Here, scan: () => Promise<T>): Promis
 export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
   readonly [Name in keyof Table]: (
     input: OperationInput<Table[Name]>,
-    here: Here,
-    may: May,
-    visit: Visit,
+    here: ApiContext,
+    may: IsAuthorized,
+    visit: CallerIdentity,
     meter: QuotaMeter,
     /** Absent only in tests. */
     requester?: Requester,
-  ) => AnswerOf<Table[Name]> | Promise<AnswerOf<Table[Name]>>
+  ) => OperationResponse<Table[Name]> | Promise<OperationResponse<Table[Name]>>
 }
 
 /** The context of a node that is still starting. Using anything but `losses` and `timers` throws `NOT_READY` with the reason. */
-export function hereBeforeServing(there: Pick<Here, 'losses' | 'timers'>, reason: () => string): Here {
+export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, reason: () => string): ApiContext {
   const refuse = (): never => {
     throw new ApiError('NOT_READY', `the node does not know its cluster yet: ${reason()}`)
   }

@@ -3,11 +3,11 @@
 import type * as z from 'zod/mini'
 import type { HttpRequest } from '../../env/http.ts'
 import { ApiError } from '../errors.ts'
-import type { Fields } from './operation.ts'
-import { jsonSchemaOf, wanted } from './wanted.ts'
+import type { FieldsSchema } from './operation.ts'
+import { jsonSchemaOf, describeAcceptedValues } from './wanted.ts'
 
 /** Throws ApiError `BAD_REQUEST`. */
-export function queryOf(schema: Fields | undefined, { query }: HttpRequest): unknown {
+export function queryOf(schema: FieldsSchema | undefined, { query }: HttpRequest): unknown {
   const given = new URLSearchParams(query)
   const shape = new Map<string, z.core.$ZodType>(Object.entries(schema?.def.shape ?? {}))
   const values: Record<string, unknown> = Object.create(null) as Record<string, unknown>
@@ -21,7 +21,7 @@ export function queryOf(schema: Fields | undefined, { query }: HttpRequest): unk
 }
 
 /** Throws ApiError `BAD_REQUEST`. */
-export function bodyOf(schema: Fields | undefined, { body }: HttpRequest): unknown {
+export function bodyOf(schema: FieldsSchema | undefined, { body }: HttpRequest): unknown {
   if (schema === undefined) {
     if (body === '') return undefined
     throw bad('this request takes no body')
@@ -61,7 +61,7 @@ function valueOf(schema: z.core.$ZodType, text: string): unknown {
   }
 }
 
-function checked(schema: Fields, value: unknown, what: 'field' | 'parameter'): unknown {
+function checked(schema: FieldsSchema, value: unknown, what: 'field' | 'parameter'): unknown {
   const result = schema.safeParse(value)
   if (result.success) return result.data
   const [issue] = result.error.issues
@@ -77,7 +77,7 @@ function checked(schema: Fields, value: unknown, what: 'field' | 'parameter'): u
   if (issue.code === 'invalid_format') {
     throw bad(`${path.join('.')} has the wrong format. ${json.description ?? ''}`.trimEnd())
   }
-  throw bad(`${path.join('.')}: give ${wanted(json)}`)
+  throw bad(`${path.join('.')}: give ${describeAcceptedValues(json)}`)
 }
 
 /** Returns the schema that applies at a path in the value. The search stops at a union. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeTimers } from '../../env/node/node-clock.ts'
 import { Turns } from '../../env/turns.ts'
-import { jsonInTurns, jsonPieces } from './json.ts'
+import { chunkedJsonResponse, jsonPieces } from './json.ts'
 
 const VALUES: readonly unknown[] = [
   { a: 1, b: undefined, list: [1, undefined, { c: undefined, d: 'ü"\n' }], none: [], empty: {} },
@@ -20,10 +20,10 @@ test('the concatenated chunks equal the output of JSON.stringify', () => {
 
 test('a short response is sent in one piece, and a long one in chunks without loss', async () => {
   const turns = new Turns(new NodeTimers())
-  const short = await jsonInTurns(200, { a: [1] }, turns)
+  const short = await chunkedJsonResponse(200, { a: [1] }, turns)
   assert.equal(short.body, '{"a":[1]}\n')
   const rows = Array.from({ length: 20_000 }, (_, i) => ({ i, text: 'a row of some length' }))
-  const { body } = await jsonInTurns(200, { rows }, turns)
+  const { body } = await chunkedJsonResponse(200, { rows }, turns)
   assert.ok(typeof body !== 'string' && !(body instanceof Uint8Array))
   const pieces: string[] = []
   for await (const piece of body) pieces.push(piece)

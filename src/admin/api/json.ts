@@ -7,7 +7,7 @@ const CONTENT_TYPE = 'application/json'
 /** The chunk size. A shorter response is sent in one piece, with a Content-Length. */
 const WRITE_CHARACTERS = 64 * 1024
 
-export async function jsonInTurns(status: number, value: unknown, turns: Turns): Promise<HttpResponse> {
+export async function chunkedJsonResponse(status: number, value: unknown, turns: Turns): Promise<HttpResponse> {
   const written = writes(value, turns)
   const first = await written.next()
   const second = await written.next()

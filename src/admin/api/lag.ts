@@ -1,9 +1,9 @@
 // The lag of committed offsets, without transaction markers and aborted records, as partition leaders count it.
 
-import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
-import type { Here } from './here.ts'
-import { endsAhead, extentsOf } from './leaders.ts'
+import type { ApiContext } from './here.ts'
+import { fetchEndsAndSkipped, fetchPartitionExtents } from './leaders.ts'
 
 export interface GroupPosition extends TopicPartition {
   /** Null if only the end offset is needed. */
@@ -23,30 +23,30 @@ export interface Lags {
  */
 const OFFSETS_PER_PARTITION_MAX = 8
 
-export async function lagsOf(here: Here, positions: Iterable<GroupPosition>): Promise<Lags> {
+export async function lagsOf(here: ApiContext, positions: Iterable<GroupPosition>): Promise<Lags> {
   const nearest = new Map<string, { at: TopicPartition; offsets: readonly number[] }>()
   for await (const { topic, partition, committed } of new Turns(here.timers).each(positions)) {
     const at = { topic, partition }
-    const offsets = [...new Set(nearest.get(keyOf(at))?.offsets).add(committed ?? -1)]
+    const offsets = [...new Set(nearest.get(clientPartitionKey(at))?.offsets).add(committed ?? -1)]
       .toSorted((a, b) => b - a)
       .slice(0, OFFSETS_PER_PARTITION_MAX)
-    nearest.set(keyOf(at), { at, offsets })
+    nearest.set(clientPartitionKey(at), { at, offsets })
   }
   const partitions = [...nearest.values()]
   const rounds = await Promise.all(
     Array.from({ length: OFFSETS_PER_PARTITION_MAX }, (_, rank) => {
       const asked = partitions.filter(({ offsets }) => rank < offsets.length)
-      return endsAhead(
+      return fetchEndsAndSkipped(
         here,
         asked.map(({ at, offsets }) => ({ ...at, lagFrom: offsets[rank]! })),
       )
     }),
   )
   return {
-    endOf: (at) => rounds[0]?.get(keyOf(at))?.end ?? null,
+    endOf: (at) => rounds[0]?.get(clientPartitionKey(at))?.end ?? null,
     lagOf: ({ committed, ...at }) => {
       if (committed === null) return null
-      const key = keyOf(at)
+      const key = clientPartitionKey(at)
       const rank = nearest.get(key)?.offsets.findLastIndex((offset) => offset >= committed) ?? -1
       const found = rounds[rank]?.get(key)
       return found === undefined ? null : Math.max(0, found.end - committed - found.skipped)
@@ -55,23 +55,23 @@ export async function lagsOf(here: Here, positions: Iterable<GroupPosition>): Pr
 }
 
 /** The partitions without a committed offset, which a group's lag excludes, and the records that they retain. */
-export interface Uncommitted {
+export interface UncommittedTotals {
   readonly partitions: number
   readonly records: number | null
 }
 
 /** Queries the uncommitted partitions of many groups in one pass. The returned function computes the totals for one group. */
-export async function uncommittedOf(
-  here: Here,
+export async function fetchUncommittedTotals(
+  here: ApiContext,
   partitions: Iterable<TopicPartition>,
-): Promise<(ofGroup: readonly TopicPartition[]) => { readonly uncommitted?: Uncommitted }> {
+): Promise<(ofGroup: readonly TopicPartition[]) => { readonly uncommitted?: UncommittedTotals }> {
   const distinct = new Map<string, TopicPartition>()
   for await (const { topic, partition } of new Turns(here.timers).each(partitions)) {
-    distinct.set(keyOf({ topic, partition }), { topic, partition })
+    distinct.set(clientPartitionKey({ topic, partition }), { topic, partition })
   }
-  const extents = await extentsOf(here, [...distinct.values()])
+  const extents = await fetchPartitionExtents(here, [...distinct.values()])
   const retained = (at: TopicPartition): number | null => {
-    const extent = extents.get(keyOf(at))
+    const extent = extents.get(clientPartitionKey(at))
     return extent === undefined ? null : Math.max(0, extent.end - extent.logStart)
   }
   return (ofGroup) =>

@@ -1,8 +1,8 @@
 // Finds where the last N records of each partition start. Transaction markers and aborted records occupy offsets too.
 
-import { keyOf } from '../../client/partition-offsets.ts'
-import type { Here } from './here.ts'
-import { endsAhead } from './leaders.ts'
+import { clientPartitionKey } from '../../client/partition-offsets.ts'
+import type { ApiContext } from './here.ts'
+import { fetchEndsAndSkipped } from './leaders.ts'
 import type { ReadRange } from './record-pages.ts'
 
 const ROUNDS = 3
@@ -12,8 +12,8 @@ const OFFSETS_MAX = 10_000
 const EMPTY_GROWTH = 8
 
 /** The ranges, extended backwards until each holds about `count` committed records. */
-export async function widenedToHold(
-  here: Here,
+export async function extendRangesToCount(
+  here: ApiContext,
   topic: string,
   ranges: readonly ReadRange[],
   count: number,
@@ -21,8 +21,8 @@ export async function widenedToHold(
   const widened = new Map(ranges.map((range) => [range.partition, range]))
   const skippedFrom = async (some: readonly ReadRange[], edge: 'from' | 'to') => {
     const asked = some.map((one) => ({ topic, partition: one.partition, lagFrom: one[edge] }))
-    const ends = await endsAhead(here, asked)
-    return ({ partition }: ReadRange): number => ends.get(keyOf({ topic, partition }))?.skipped ?? 0
+    const ends = await fetchEndsAndSkipped(here, asked)
+    return ({ partition }: ReadRange): number => ends.get(clientPartitionKey({ topic, partition }))?.skipped ?? 0
   }
   let short = ranges
   for (let round = 0; round < ROUNDS && short.length > 0; round++) {

@@ -3,16 +3,16 @@
 import type { BrokerConnection } from '../../client/connection.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-options.ts'
-import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { byTopic, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { ApiError } from '../errors.ts'
 import { poll, raceTimeout } from '../../env/retry.ts'
-import type { Here } from './here.ts'
+import type { ApiContext } from './here.ts'
 
 /** Longer than any healthy node needs, but short enough for an interactive request. */
-export const ASK_MS_MAX = 1_500
+export const NODE_QUERY_MS_MAX = 1_500
 
 const PARTITIONS_PER_REQUEST = 100
 
@@ -27,11 +27,11 @@ export interface PartitionExtent {
   readonly end: number
 }
 
-/** Keyed by `keyOf`. Partitions whose leader did not respond are missing. */
+/** Keyed by `clientPartitionKey`. Partitions whose leader did not respond are missing. */
 export type ByPartition<T> = ReadonlyMap<string, T>
 
 /** Throws ApiError if the topic or one of the partitions does not exist. */
-export function checkPartitions(here: Here, topic: string, indexes: Iterable<number>): void {
+export function checkPartitions(here: ApiContext, topic: string, indexes: Iterable<number>): void {
   const count = countOf(here, topic)
   for (const index of indexes) {
     if (index < count) continue
@@ -41,18 +41,18 @@ export function checkPartitions(here: Here, topic: string, indexes: Iterable<num
 }
 
 /** Throws ApiError if the topic does not exist. */
-export function allPartitions(here: Here, topic: string): readonly TopicPartition[] {
+export function allPartitions(here: ApiContext, topic: string): readonly TopicPartition[] {
   return Array.from({ length: countOf(here, topic) }, (_, partition) => ({ topic, partition }))
 }
 
-function countOf({ admin }: Here, topic: string): number {
+function countOf({ admin }: ApiContext, topic: string): number {
   const count = admin.partitionCount(topic)
   if (count > 0) return count
   throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`)
 }
 
-export async function extentsOf(
-  here: Here,
+export async function fetchPartitionExtents(
+  here: ApiContext,
   partitions: readonly TopicPartition[],
   isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<PartitionExtent>> {
@@ -68,15 +68,21 @@ export async function extentsOf(
   return extents
 }
 
-export function endsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
+export function fetchHighWatermarks(
+  here: ApiContext,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, LATEST)
 }
 
-export function stableEndsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
+export function fetchLastStableOffsets(
+  here: ApiContext,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, LATEST, 'read_committed')
 }
 
-export interface EndAhead {
+export interface EndAndSkipped {
   /** The high watermark. */
   readonly end: number
   /** A lower bound of the markers and aborted records from `lagFrom` up to `end`. */
@@ -84,12 +90,12 @@ export interface EndAhead {
 }
 
 /** Fetches high watermarks and skipped counts. `lagFrom` is a consumer's offset, or -1. Each partition may appear only once. */
-export function endsAhead(
-  here: Here,
+export function fetchEndsAndSkipped(
+  here: ApiContext,
   readers: readonly (TopicPartition & { readonly lagFrom: number })[],
-): Promise<ByPartition<EndAhead>> {
+): Promise<ByPartition<EndAndSkipped>> {
   return askLeaders(here, readers, async (connection, led) => {
-    const from = new Map(led.map((one) => [keyOf(one), one.lagFrom]))
+    const from = new Map(led.map((one) => [clientPartitionKey(one), one.lagFrom]))
     const answer = await connection.request(listOffsets, () => ({
       replicaId: -1,
       isolationLevel: ISOLATION_CODES.read_uncommitted,
@@ -102,7 +108,7 @@ export function endsAhead(
       partitions
         .filter(({ errorCode }) => errorCode === 0)
         .map(({ partitionIndex, offset: end, lag }) => {
-          const key = keyOf({ topic: name, partition: partitionIndex })
+          const key = clientPartitionKey({ topic: name, partition: partitionIndex })
           const skipped = lag < 0 ? 0 : Math.max(0, end - (from.get(key) ?? end) - lag)
           return [key, { end, skipped }] as const
         }),
@@ -111,13 +117,13 @@ export function endsAhead(
 }
 
 /** Fetches the first offset on each leader's local disk. */
-export function localStartsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
+export function localStartsOf(here: ApiContext, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, EARLIEST_LOCAL)
 }
 
 /** Fetches each partition's first offset with a timestamp at or after `timestampMs`, or -1 if there is none. */
 export function offsetsAt(
-  here: Here,
+  here: ApiContext,
   partitions: readonly TopicPartition[],
   timestampMs: number,
   isolation: Isolation = 'read_uncommitted',
@@ -133,14 +139,17 @@ export function offsetsAt(
     }))
     return answer.topics.flatMap(({ name, partitions: found }) =>
       found.flatMap(({ partitionIndex, errorCode, offset }) =>
-        errorCode === 0 ? [[keyOf({ topic: name, partition: partitionIndex }), offset] as const] : [],
+        errorCode === 0 ? [[clientPartitionKey({ topic: name, partition: partitionIndex }), offset] as const] : [],
       ),
     )
   })
 }
 
 /** Fetches the size on disk of each leader's replica. */
-export function bytesOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
+export function fetchPartitionSizes(
+  here: ApiContext,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<number>> {
   return askLeaders(here, partitions, async (connection, led) => {
     const answer = await connection.request(describeLogDirs, () => ({
       topics: byTopic(led).map(([topic, list]) => ({ topic, partitions: list.map(({ partition }) => partition) })),
@@ -149,7 +158,7 @@ export function bytesOf(here: Here, partitions: readonly TopicPartition[]): Prom
       topics.flatMap(({ name, partitions: found }) =>
         found.map(
           ({ partitionIndex, partitionSize }) =>
-            [keyOf({ topic: name, partition: partitionIndex }), partitionSize] as const,
+            [clientPartitionKey({ topic: name, partition: partitionIndex }), partitionSize] as const,
         ),
       ),
     )
@@ -160,8 +169,8 @@ const TRIES = 3
 const PAUSE_MS = 300
 
 /** Retries until every partition has a result, because a leader that just failed or resigned is replaced quickly. */
-export function untilAllTold<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
-  { kafka }: Here,
+export function retryUntilAllReported<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
+  { kafka }: ApiContext,
   count: number,
   ask: () => Promise<T>,
 ): Promise<T> {
@@ -170,12 +179,12 @@ export function untilAllTold<T extends readonly (ReadonlyMap<string, unknown> | 
 }
 
 /** Retries while the result is incomplete, for about as long as the timeout of a single request. */
-export function untilComplete<T extends { readonly complete: boolean }>(
-  { kafka }: Here,
+export function retryUntilComplete<T extends { readonly complete: boolean }>(
+  { kafka }: ApiContext,
   ask: () => Promise<T>,
 ): Promise<T> {
   const until = ({ complete }: T): boolean => complete
-  return poll(kafka.cluster.env, { delay: PAUSE_MS, timeoutMs: ASK_MS_MAX - PAUSE_MS, until }, ask)
+  return poll(kafka.cluster.env, { delay: PAUSE_MS, timeoutMs: NODE_QUERY_MS_MAX - PAUSE_MS, until }, ask)
 }
 
 export function noLeader({ topic, partition }: TopicPartition): ApiError {
@@ -187,7 +196,7 @@ export function noLeader({ topic, partition }: TopicPartition): ApiError {
 }
 
 export async function askLeaders<T, Asked extends TopicPartition>(
-  here: Here,
+  here: ApiContext,
   partitions: readonly Asked[],
   ask: (connection: BrokerConnection, led: readonly Asked[]) => Promise<readonly (readonly [string, T])[]>,
 ): Promise<ByPartition<T>> {
@@ -209,7 +218,7 @@ export async function askLeaders<T, Asked extends TopicPartition>(
 
 /** Groups partitions by leader, omitting leaderless partitions. */
 async function byLeader<Asked extends TopicPartition>(
-  { admin, timers }: Here,
+  { admin, timers }: ApiContext,
   partitions: readonly Asked[],
 ): Promise<ReadonlyMap<number, readonly Asked[]>> {
   const leaders = new Map<number, Asked[]>()
@@ -226,19 +235,19 @@ async function byLeader<Asked extends TopicPartition>(
 
 /** Sends a request to one node. Returns undefined if the node is down, times out or returns an error. */
 export async function askNode<T>(
-  { kafka }: Here,
+  { kafka }: ApiContext,
   nodeId: number,
   ask: (connection: BrokerConnection) => Promise<T>,
-  timeoutMs = ASK_MS_MAX,
+  timeoutMs = NODE_QUERY_MS_MAX,
 ): Promise<T | undefined> {
   const address = kafka.addressOf(nodeId)
   if (address === undefined) return undefined
   const { cluster } = kafka
   return raceTimeout(cluster.env.timers, cluster.connectionTo(address).then(ask), timeoutMs).catch((error: unknown) => {
-    if (isAnswer(error)) return undefined
+    if (isNodeQueryFailure(error)) return undefined
     throw error
   })
 }
 
-const isAnswer = (error: unknown): boolean =>
+const isNodeQueryFailure = (error: unknown): boolean =>
   error instanceof RequestError || error instanceof KafkaError || error instanceof ClientError

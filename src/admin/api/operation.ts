@@ -3,18 +3,18 @@
 
 import type * as z from 'zod/mini'
 import type { AuditAction } from '../../security/audit.ts'
-import type { AclOperation, AclResource, Needs, NeedsOfEach } from '../../security/rights.ts'
-import type { WayIn } from '../callers/ways.ts'
+import type { AclOperation, AclResource, RequiredPermissions, PerResourcePermissions } from '../../security/rights.ts'
+import type { HttpAuthMethod } from '../callers/ways.ts'
 import type { ApiErrorCode } from '../errors.ts'
 
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE'
-export type Fields = z.ZodMiniObject
+export type FieldsSchema = z.ZodMiniObject
 
 /** Every operation except a GET must declare its audit record. `none` is for requests such as producing a record. */
 export type Operation = OperationFacts &
   (
     | { readonly method: 'GET'; readonly audit?: undefined }
-    | { readonly method: Exclude<Method, 'GET'>; readonly audit: Audited | 'none' }
+    | { readonly method: Exclude<Method, 'GET'>; readonly audit: OperationAudit | 'none' }
   )
 
 /**
@@ -24,7 +24,7 @@ export type Operation = OperationFacts &
 export type QuotaKind = 'request' | 'produce' | 'fetch' | 'mutation' | 'none'
 
 /** The audit record contains the path parameters and the fields listed here. A `dryRun` request is not audited. */
-export interface Audited {
+export interface OperationAudit {
   readonly action: AuditAction
   /** Fields of the body or the query. Never one that holds a secret. */
   readonly input?: readonly string[]
@@ -38,15 +38,15 @@ interface OperationFacts {
   /** Relative to API_PATH. `{name}` matches one path segment, as a string. */
   readonly path: string
   /** The permissions that the caller needs. */
-  readonly needs: Needs | NeedsOfNamed
+  readonly needs: RequiredPermissions | PathResourcePermission
   readonly quota: QuotaKind
   /** The heading under which the reference page lists the operation. */
-  readonly subject: Subject
+  readonly subject: ReferenceSection
   readonly summary: string
   /** Additional documentation that the field descriptions do not cover. */
   readonly details?: string
-  readonly query?: Fields
-  readonly body?: Fields
+  readonly query?: FieldsSchema
+  readonly body?: FieldsSchema
   /** The schema of the JSON response. If absent, the response is `text` or empty (204). */
   readonly answer?: z.ZodMiniType
   /** The content type of a response that is text instead of JSON. */
@@ -59,26 +59,30 @@ interface OperationFacts {
 }
 
 /** The ACL operation required on the topic, group or transactional id in the path. It is checked before the resource is looked up. */
-export interface NeedsOfNamed {
+export interface PathResourcePermission {
   readonly named:
     | { readonly topic: AclOperation }
     | { readonly group: AclOperation }
     | { readonly transactionalId: AclOperation }
-  readonly each?: NeedsOfEach
+  readonly each?: PerResourcePermissions
 }
 
 /** Returns whether the caller is authorized. Handlers use it for resources that the path does not name. */
-export type May = (operation: AclOperation, resource: AclResource, name: string) => boolean
+export type IsAuthorized = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
 /** The caller's identity on this node, with methods to log in and out. */
-export interface Visit {
-  readonly who: { readonly principal: string | null; readonly by: WayIn; readonly ways: ('password' | 'token')[] }
+export interface CallerIdentity {
+  readonly who: {
+    readonly principal: string | null
+    readonly by: HttpAuthMethod
+    readonly ways: ('password' | 'token')[]
+  }
   /** Fails with ApiError. */
   logIn(as: { readonly user: string; readonly password: string }): Promise<void>
   logOut(): void
 }
 
-export type Subject =
+export type ReferenceSection =
   | 'Logins'
   | 'Cluster'
   | 'Topics'
@@ -109,7 +113,7 @@ export type QueryOf<O extends Operation> = O extends { query: infer Schema exten
 
 /** The request body as a caller supplies it. Fields with a default are optional. */
 export type BodyOf<O extends Operation> = O extends { body: infer Schema extends z.ZodMiniType }
-  ? Frozen<{
+  ? DeepReadonly<{
       [K in keyof z.input<Schema>]:
         | z.output<Schema>[K & keyof z.output<Schema>]
         | Extract<z.input<Schema>[K], undefined>
@@ -118,15 +122,15 @@ export type BodyOf<O extends Operation> = O extends { body: infer Schema extends
 
 type ValueOf<Schema> = Schema extends z.ZodMiniType ? z.output<Schema> : undefined
 
-export type AnswerOf<O extends Operation> = O extends { answer: infer Schema extends z.ZodMiniType }
-  ? Frozen<z.output<Schema>>
+export type OperationResponse<O extends Operation> = O extends { answer: infer Schema extends z.ZodMiniType }
+  ? DeepReadonly<z.output<Schema>>
   : O extends { text: string }
     ? string | AsyncIterable<string>
     : void
 
 /** Deeply readonly, so that callers cannot modify what a handler returns. */
-export type Frozen<T> = T extends readonly (infer Item)[]
-  ? readonly Frozen<Item>[]
+export type DeepReadonly<T> = T extends readonly (infer Item)[]
+  ? readonly DeepReadonly<Item>[]
   : T extends object
-    ? { readonly [K in keyof T]: Frozen<T[K]> }
+    ? { readonly [K in keyof T]: DeepReadonly<T[K]> }
     : T

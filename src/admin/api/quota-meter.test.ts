@@ -17,7 +17,7 @@ function limited(name: ClientQuotaName, value: number) {
   const simulation = new Simulation(1)
   const env = simulation.host('node').boot()
   const usage = new QuotaUsage({ name, value, entity: {}, sharedBy: {} }, BURST_SECONDS)
-  const quotas = { isAny: true, find: () => ({ [name]: usage }), countThrottled: () => {} }
+  const quotas = { hasQuotas: true, find: () => ({ [name]: usage }), countThrottled: () => {} }
   const meter = (kind: QuotaKind): QuotaMeter => new QuotaMeter({ env, quotas }, ANONYMOUS, kind)
   return { simulation, env, meter }
 }

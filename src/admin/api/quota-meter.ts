@@ -17,7 +17,7 @@ import type { QuotaKind } from './operation.ts'
 
 export interface NodeQuotas {
   readonly env: Pick<Env, 'clock' | 'timers'>
-  readonly quotas: Pick<ClientQuotas, 'isAny' | 'find' | 'countThrottled'>
+  readonly quotas: Pick<ClientQuotas, 'hasQuotas' | 'find' | 'countThrottled'>
 }
 
 const QUOTAS_OF: Readonly<Record<QuotaKind, readonly ClientQuotaName[]>> = {
@@ -117,7 +117,7 @@ export class QuotaMeter {
   /** Not cached, because quotas can change and unused buckets can be dropped during a stream. */
   #usage(name: ClientQuotaName): QuotaUsage | undefined {
     const quotas = this.#node?.quotas
-    if (quotas?.isAny !== true || !QUOTAS_OF[this.#kind].includes(name)) return undefined
+    if (quotas?.hasQuotas !== true || !QUOTAS_OF[this.#kind].includes(name)) return undefined
     return quotas.find(this.#user, HTTP_CLIENT_ID)?.[name]
   }
 
@@ -139,14 +139,14 @@ export class QuotaMeter {
   }
 
   #waitFor({ usage, waitMs }: Debt): Promise<void> {
-    const { env, quotas } = this.#known
+    const { env, quotas } = this.#loadedNode
     const delayMs = Math.min(waitMs, DELAY_MS_MAX)
     quotas.countThrottled(usage, delayMs)
     return sleepFor(env.timers, delayMs)
   }
 
   #refusal({ usage, waitMs }: Debt): ApiError {
-    this.#known.quotas.countThrottled(usage, waitMs)
+    this.#loadedNode.quotas.countThrottled(usage, waitMs)
     const seconds = Math.ceil(waitMs / 1000)
     return new ApiError(
       'THROTTLING_QUOTA_EXCEEDED',
@@ -156,10 +156,10 @@ export class QuotaMeter {
   }
 
   #nowMs(): number {
-    return this.#known.env.clock.monotonicMs()
+    return this.#loadedNode.env.clock.monotonicMs()
   }
 
-  get #known(): NodeQuotas {
+  get #loadedNode(): NodeQuotas {
     assert(this.#node !== undefined, 'only a node that knows its quotas applies one')
     return this.#node
   }

@@ -1,7 +1,7 @@
 // Decodes records for one request of the record browser. Schemas are looked up with the caller's ACLs, so they are cached only for that
 // request. The payloads are parsed in a worker thread.
 
-import type { PrimitivePart } from '../../base/primitive-formats.ts'
+import type { DecodedPrimitive } from '../../base/primitive-formats.ts'
 import type { Clock } from '../../env/env.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { LogRecord } from '../../records/read.ts'
@@ -9,9 +9,9 @@ import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegisteredSchema } from '../../schema-registry/resolve.ts'
 import { type DecodedPart, type DecodedParts, RecordDecoder, schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
-import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
+import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { Requester } from '../../security/authorizer.ts'
-import type { Here } from './here.ts'
+import type { ApiContext } from './here.ts'
 import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { RecordJson } from './record-json.ts'
 import type { ScannedRecord } from './record-scan.ts'
@@ -25,20 +25,20 @@ const OVER_LIMIT = 'the response reached its limit on decoding; ask for fewer re
 export class BrowserDecoding {
   /** Scanned records whose key or value failed to decode, so that filters saw its raw bytes. */
   undecoded = 0
-  readonly #here: Here
+  readonly #here: ApiContext
   readonly #topic: string
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #decoder: RecordDecoder<RegisteredSchema>
-  readonly #formats: PartFormats
+  readonly #formats: KeyValueFormats
 
   /** With `useRegistry`, the parts that have no format are decoded with their schemas. */
   constructor(
-    here: Here,
-    registry: NonNullable<Here['registry']>,
+    here: ApiContext,
+    registry: NonNullable<ApiContext['registry']>,
     options: {
       readonly topic: string
       readonly requester: Requester
-      readonly formats: PartFormats
+      readonly formats: KeyValueFormats
       readonly useRegistry: boolean
     },
   ) {
@@ -60,7 +60,7 @@ export class BrowserDecoding {
     const results = await this.#decoder.decode(this.#topic, records, untilMs)
     return results.map((decoded, i) => {
       const record = records[i]!
-      const { key, value } = { ...decoded, ...primitivesOf(record, this.#formats) }
+      const { key, value } = { ...decoded, ...decodePrimitiveKeyAndValue(record, this.#formats) }
       if ((key?.error ?? value?.error) !== undefined) this.undecoded++
       return {
         ...record,
@@ -86,7 +86,7 @@ export class BrowserDecoding {
     }
     return records.map((record, i) => {
       const { key, value }: DecodedParts<RegisteredSchema> = results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
-      const primitives = primitivesOf(record, this.#formats)
+      const primitives = decodePrimitiveKeyAndValue(record, this.#formats)
       return {
         ...(primitives.key && { keyDecoded: primitiveJson(primitives.key) }),
         ...(primitives.value && { valueDecoded: primitiveJson(primitives.value) }),
@@ -112,7 +112,7 @@ export class BrowserDecoding {
   }
 }
 
-function primitiveJson({ text: _, ...part }: PrimitivePart): NonNullable<RecordJson['valueDecoded']> {
+function primitiveJson({ text: _, ...part }: DecodedPrimitive): NonNullable<RecordJson['valueDecoded']> {
   return part
 }
 

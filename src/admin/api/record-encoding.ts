@@ -6,14 +6,14 @@ import type { RecordHeader } from '../../records/record-cursor.ts'
 import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { LoadedRegistry } from '../../schema-registry/load.ts'
-import { isFramed, isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
+import { hasSchemaIdFraming, isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { SchemaSource } from '../../schemas/schema.ts'
 import type { Requester } from '../../security/authorizer.ts'
 import { ApiError } from '../errors.ts'
 import { raceTimeout } from '../../env/retry.ts'
-import type { Here } from './here.ts'
+import type { ApiContext } from './here.ts'
 import type { OperationInput } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
 import { bytesFrom } from './record-json.ts'
@@ -34,7 +34,7 @@ const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
 
 /** Throws ApiError. */
 export async function encodedRecord(
-  here: Here,
+  here: ApiContext,
   requester: Requester | undefined,
   { topic, body, headers }: { readonly topic: string; readonly body: Body; readonly headers: readonly RecordHeader[] },
 ): Promise<EncodedRecord> {
@@ -59,7 +59,7 @@ export async function encodedRecord(
       record[part] = bytes
     } else if (
       format === undefined &&
-      !isFramed(record, part) &&
+      !hasSchemaIdFraming(record, part) &&
       (await hasSubject(here, requester, `${topic}-${part}`))
     ) {
       record.warnings.push(
@@ -72,7 +72,7 @@ export async function encodedRecord(
 }
 
 async function withSchema(
-  { registry }: Here,
+  { registry }: ApiContext,
   requester: Requester | undefined,
   given: {
     readonly part: RecordPart
@@ -118,7 +118,7 @@ async function latestSchema(
 }
 
 /** Also returns false if the lookup fails or times out, because producing must not depend on the registry. */
-async function hasSubject(here: Here, requester: Requester | undefined, subject: string): Promise<boolean> {
+async function hasSubject(here: ApiContext, requester: Requester | undefined, subject: string): Promise<boolean> {
   const { registry, admin, timers } = here
   if (registry === undefined || requester === undefined) return false
   // Without its topic the registry is empty, and need not be loaded.

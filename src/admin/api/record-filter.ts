@@ -1,10 +1,10 @@
 // Which records a query selects: by key, by text, by header and by a JSON field. A record must pass every filter given.
 
-import { type FramedRecord, isFramed } from '../../schemas/records/decoder.ts'
+import { type FramedRecord, hasSchemaIdFraming } from '../../schemas/records/decoder.ts'
 import { ApiError } from '../errors.ts'
 import { conditionOfInputs } from './field-condition.ts'
 import { FieldFilter } from './field-filter.ts'
-import type { AnswerOf } from './operation.ts'
+import type { OperationResponse } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
 import { plainTextOf } from './record-json.ts'
 
@@ -23,7 +23,7 @@ export interface FilteredRecord extends FramedRecord {
   readonly isKeyDecoded?: boolean
 }
 
-type FilterReport = Pick<AnswerOf<(typeof recordOperations)['records']>, 'untested' | 'field'>
+type FilterReport = Pick<OperationResponse<(typeof recordOperations)['records']>, 'untested' | 'field'>
 type Filter = (record: FilteredRecord) => boolean
 
 export class RecordFilter {
@@ -85,7 +85,7 @@ export class RecordFilter {
     const holds = containing(text)
     return (record) => {
       if (holds(record.value) || holds(record.key)) return true
-      if (isBinary(record.value)) this.#untested[isFramed(record, 'value') ? 'encoded' : 'binaryValues']++
+      if (isBinary(record.value)) this.#untested[hasSchemaIdFraming(record, 'value') ? 'encoded' : 'binaryValues']++
       else if (isBinary(record.key)) this.#untested.binaryKeys++
       return false
     }

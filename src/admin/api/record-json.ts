@@ -3,13 +3,13 @@
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 import type { RecordHeader } from '../../records/record-cursor.ts'
 import { ApiError } from '../errors.ts'
-import type { AnswerOf } from './operation.ts'
+import type { OperationResponse } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
-import type { Found } from './record-scan.ts'
+import type { MatchedRecord } from './record-scan.ts'
 
-export type RecordJson = AnswerOf<(typeof recordOperations)['records']>['records'][number]
+export type RecordJson = OperationResponse<(typeof recordOperations)['records']>['records'][number]
 
-export function recordJson(record: Found): RecordJson {
+export function recordJson(record: MatchedRecord): RecordJson {
   const { partition, offset, timestampMs, key, value, headers, compression } = record
   return {
     partition,

@@ -3,7 +3,7 @@
 
 import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
-import { keyOf } from '../../client/partition-offsets.ts'
+import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/consumer/fetch-request.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
@@ -12,11 +12,11 @@ import { STEP_BYTES, Turns } from '../../env/turns.ts'
 import { codecIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import type { LogRecord } from '../../records/read.ts'
-import type { Here } from './here.ts'
-import { ANSWER_BYTES_MAX, BATCH_PARTS_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
+import type { ApiContext } from './here.ts'
+import { RECORDS_RESPONSE_BYTES_MAX, BATCH_PARTS_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { FilteredRecord } from './record-filter.ts'
 
-export interface Found extends LogRecord {
+export interface MatchedRecord extends LogRecord {
   readonly partition: number
   readonly compression: Codec
 }
@@ -46,7 +46,7 @@ export interface ScanRange {
 
 export interface ScanResult {
   /** Merged by timestamp. Records of the same partition stay in offset order. */
-  readonly records: readonly Found[]
+  readonly records: readonly MatchedRecord[]
   readonly next: ReadonlyMap<number, number>
   /** True if all ranges have been consumed. */
   readonly done: boolean
@@ -69,36 +69,36 @@ interface Progress {
   /** The highest timestamp so far. Sorting by it keeps a partition's records in offset order. */
   latestMs: number
   /** Matches not yet moved to the result, oldest first. Unused in a scan for the newest records, which share one list. */
-  readonly found: Found[]
+  readonly found: MatchedRecord[]
 }
 
 interface Placed {
-  readonly record: Found
+  readonly record: MatchedRecord
   readonly latestMs: number
 }
 
-export async function scanRecords(here: Here, request: ScanRequest): Promise<ScanResult> {
+export async function scanRecords(here: ApiContext, request: ScanRequest): Promise<ScanResult> {
   return new Scan(here, request).run()
 }
 
 class Scan {
-  readonly #here: Here
+  readonly #here: ApiContext
   readonly #request: ScanRequest
   readonly #turns: Turns
   readonly #partitions: readonly Progress[]
   /** Partitions that must be fetched before the merge can continue. */
-  readonly #hungry: Set<Progress>
+  readonly #needsFetch: Set<Progress>
   /** Partitions with buffered matches, ordered by the timestamp of their first match. */
   readonly #heads = new Heap<Progress>((a, b) => headMs(a) < headMs(b))
   #newest: Placed[] = []
-  readonly #records: Found[] = []
-  #answerBytes = 0
+  readonly #records: MatchedRecord[] = []
+  #responseBytes = 0
   #bytesLeft = SCAN_BYTES_MAX
   #scanned = 0
   #headersFound = 0
   #untilMs = 0
 
-  constructor(here: Here, request: ScanRequest) {
+  constructor(here: ApiContext, request: ScanRequest) {
     this.#here = here
     this.#request = request
     this.#turns = new Turns(here.timers)
@@ -109,14 +109,14 @@ class Scan {
       latestMs: -Infinity,
       found: [],
     }))
-    this.#hungry = new Set(this.#partitions.filter(({ position, to }) => position < to))
+    this.#needsFetch = new Set(this.#partitions.filter(({ position, to }) => position < to))
   }
 
   async run(): Promise<ScanResult> {
     const { clock } = this.#here.kafka.cluster.env
     this.#untilMs = clock.monotonicMs() + SCAN_MS_MAX
     for (;;) {
-      if (this.#hungry.size === 0) {
+      if (this.#needsFetch.size === 0) {
         if (!this.#take()) break
         continue
       }
@@ -145,26 +145,26 @@ class Scan {
     const bytes = bytesOf(record)
     const full =
       this.#records.length >= this.#request.limit ||
-      (this.#records.length > 0 && this.#answerBytes + bytes > ANSWER_BYTES_MAX)
+      (this.#records.length > 0 && this.#responseBytes + bytes > RECORDS_RESPONSE_BYTES_MAX)
     if (full) return false
     oldest.found.shift()
     this.#records.push(record)
-    this.#answerBytes += bytes
-    this.#sort(oldest)
+    this.#responseBytes += bytes
+    this.#requeue(oldest)
     return true
   }
 
   /** Queues the partition for merging if it has matches, or otherwise for fetching. */
-  #sort(one: Progress): void {
+  #requeue(one: Progress): void {
     if (one.found.length > 0) this.#heads.push(one)
-    else if (one.position < one.to) this.#hungry.add(one)
+    else if (one.position < one.to) this.#needsFetch.add(one)
   }
 
   #takeNewest(): void {
     this.#keepNewest()
     for (const { record } of this.#newest.toReversed()) {
-      this.#answerBytes += bytesOf(record)
-      if (this.#records.length > 0 && this.#answerBytes > ANSWER_BYTES_MAX) break
+      this.#responseBytes += bytesOf(record)
+      if (this.#records.length > 0 && this.#responseBytes > RECORDS_RESPONSE_BYTES_MAX) break
       this.#records.push(record)
     }
     this.#records.reverse()
@@ -180,8 +180,8 @@ class Scan {
     const { admin, kafka } = this.#here
     const { topic } = this.#request
     const asked: Progress[] = []
-    for (const one of this.#hungry) {
-      this.#hungry.delete(one)
+    for (const one of this.#needsFetch) {
+      this.#needsFetch.delete(one)
       asked.push(one)
       if (asked.length === PARTITIONS_PER_FETCH) break
     }
@@ -190,7 +190,7 @@ class Scan {
       return view?.leader ?? -1
     })
     const results = await Promise.all([...byLeader].map(([leader, led]) => this.#fetchFrom(leader, led)))
-    for (const one of asked) this.#sort(one)
+    for (const one of asked) this.#requeue(one)
     if (results.includes(true)) return
     const { timers } = kafka.cluster.env
     await sleepFor(timers, PAUSE_MS)
@@ -219,7 +219,7 @@ class Scan {
       const answers = await fetchBatches(kafka.cluster, { node, lane: 'main' }, wanted, options)
       let came = false
       for (const one of partitions) {
-        const answer = answers.get(keyOf({ topic, partition: one.partition }))
+        const answer = answers.get(clientPartitionKey({ topic, partition: one.partition }))
         if (answer?.errorCode === 0 && (await this.#read(one, answer))) came = true
       }
       return came
@@ -248,7 +248,7 @@ class Scan {
         filter,
       )
       const inRange = records.filter(({ offset }) => offset < progress.to)
-      const unread = await this.#lookThrough(progress, inRange, compression)
+      const unread = await this.#filterRecords(progress, inRange, compression)
       if (unread !== undefined) {
         progress.position = unread.offset
         return true
@@ -260,7 +260,7 @@ class Scan {
   }
 
   /** Decodes and filters the records. If decoding runs out of time, returns the first unprocessed record. */
-  async #lookThrough(
+  async #filterRecords(
     progress: Progress,
     records: readonly LogRecord[],
     compression: Codec,
@@ -275,13 +275,13 @@ class Scan {
       }
       for await (const content of this.#turns.each(seen)) {
         if (decode !== undefined) await this.#turns.take(bytesOf(content) / STEP_BYTES)
-        this.#look(progress, records[at++]!, content, compression)
+        this.#testRecord(progress, records[at++]!, content, compression)
       }
     }
     return undefined
   }
 
-  #look(progress: Progress, record: LogRecord, content: LogRecord, compression: Codec): void {
+  #testRecord(progress: Progress, record: LogRecord, content: LogRecord, compression: Codec): void {
     const { newest, limit, matches } = this.#request
     this.#scanned++
     progress.latestMs = Math.max(progress.latestMs, record.timestampMs)

@@ -6,15 +6,15 @@ import type { HttpRequest, HttpResponse } from '../../env/http.ts'
 import type { AuditOutcome } from '../../security/audit.ts'
 import { API_PATH } from '../api-path.ts'
 import { Turns } from '../../env/turns.ts'
-import { errorResponse, ApiError, errorAnswer } from '../errors.ts'
-import { type Caller, checkNeeds, HandlerQuestions, whileAllowed } from './access.ts'
+import { errorResponse, ApiError, jsonErrorResponse } from '../errors.ts'
+import { type Caller, authorizeOperation, HandlerAuthorizer, streamWhileAuthorized } from './access.ts'
 import { auditHttpChange } from './audit.ts'
-import { fromClient } from './client-errors.ts'
+import { apiErrorOfClientError } from './client-errors.ts'
 import { handlers } from './handlers.ts'
-import type { Here } from './here.ts'
-import { jsonInTurns } from './json.ts'
+import type { ApiContext } from './here.ts'
+import { chunkedJsonResponse } from './json.ts'
 import { bodyOf, queryOf } from './input.ts'
-import type { May, Method, Operation, Visit } from './operation.ts'
+import type { IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
 import { operations } from './operations.ts'
 import { pathParams } from './path-params.ts'
 import { QuotaMeter } from './quota-meter.ts'
@@ -28,15 +28,15 @@ interface Served {
   readonly operation: Operation
   readonly handle: (
     input: never,
-    here: Here,
-    may: May,
-    visit: Visit,
+    here: ApiContext,
+    may: IsAuthorized,
+    visit: CallerIdentity,
     meter: QuotaMeter,
     requester: Caller['requester'],
   ) => unknown
 }
 
-export type Router = (request: HttpRequest, here: Here, caller: Caller) => Promise<HttpResponse>
+export type Router = (request: HttpRequest, here: ApiContext, caller: Caller) => Promise<HttpResponse>
 
 /** `log` receives the audit records. */
 export function apiRouter(log: Logger): Router {
@@ -54,7 +54,7 @@ export function apiRouter(log: Logger): Router {
 }
 
 function refusalOf(error: unknown): ApiError | undefined {
-  return error instanceof ApiError ? error : fromClient(error)
+  return error instanceof ApiError ? error : apiErrorOfClientError(error)
 }
 
 /** Suggests authenticating when an anonymous caller is denied. */
@@ -74,7 +74,7 @@ function routesOf(): readonly Route[] {
 
 async function answer(
   request: HttpRequest,
-  here: Here,
+  here: ApiContext,
   parts: { readonly routes: readonly Route[]; readonly caller: Caller; readonly log: Logger },
 ): Promise<HttpResponse> {
   const { routes, caller, log } = parts
@@ -91,7 +91,7 @@ async function answer(
   const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
   // Before authorization, as in the Kafka protocol: a denied request takes time too.
   await meter.admit(request.body)
-  checkNeeds(operation, params, caller)
+  authorizeOperation(operation, params, caller)
   const input = {
     params,
     query: queryOf(operation.query, { ...request, query }),
@@ -99,7 +99,7 @@ async function answer(
   }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
     auditHttpChange(log, caller.requester, { operation, ...input, outcome, answer })
-  const asked = new HandlerQuestions(caller)
+  const asked = new HandlerAuthorizer(caller)
   let value: unknown
   try {
     value = await handle(input as never, here, asked.may, caller.visit, meter, caller.requester)
@@ -115,17 +115,17 @@ async function answer(
   const status = operation.status ?? 200
   if (status === 204) return { status, contentType: 'application/json', body: '' }
   if (operation.text === undefined) {
-    return meter.charged(await jsonInTurns(status, value, new Turns(here.timers)))
+    return meter.charged(await chunkedJsonResponse(status, value, new Turns(here.timers)))
   }
   const { text, headers = {} } = operation
   const body = value as string | AsyncIterable<string>
-  const given = typeof body === 'string' ? body : whileAllowed(body, operation, params, caller)
+  const given = typeof body === 'string' ? body : streamWhileAuthorized(body, operation, params, caller)
   return meter.charged({ status, contentType: text, headers, body: given })
 }
 
 function methodNotAllowed({ byMethod }: Route): HttpResponse {
   const allow = [...byMethod.keys()].flatMap((one) => (one === 'GET' ? ['GET', 'HEAD'] : [one])).join(', ')
-  return { ...errorAnswer(405, 'METHOD_NOT_ALLOWED', `this path allows only ${allow}`), headers: { allow } }
+  return { ...jsonErrorResponse(405, 'METHOD_NOT_ALLOWED', `this path allows only ${allow}`), headers: { allow } }
 }
 
 function matches(pattern: readonly string[], segments: readonly string[]): boolean {

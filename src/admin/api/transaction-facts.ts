@@ -1,16 +1,16 @@
 // Queries coordinators and partition leaders about transactions. An unresponsive node causes missing entries, not an error.
 
 import { throwIfError } from '../../client/client-error.ts'
-import { isComplete, whileLeading } from '../../client/admin/group-list.ts'
-import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { coversAllCoordinatorPartitions, withLedPartitions } from '../../client/admin/group-list.ts'
+import { byTopic, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { describeTransactionsAt, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
 import { TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { Turns } from '../../env/turns.ts'
 import { describeProducers } from '../../protocol/messages/describe-producers.ts'
 import { listTransactions } from '../../protocol/messages/list-transactions.ts'
-import type { Here } from './here.ts'
-import { askLeaders, askNode, type ByPartition, endsOf, stableEndsOf } from './leaders.ts'
-import { HOLDERS_MAX } from './operations/transactions.ts'
+import type { ApiContext } from './here.ts'
+import { askLeaders, askNode, type ByPartition, fetchHighWatermarks, fetchLastStableOffsets } from './leaders.ts'
+import { BLOCKING_PRODUCER_LOOKUPS_MAX } from './operations/transactions.ts'
 
 export interface TransactionFilter {
   readonly stateFilters?: readonly string[]
@@ -25,15 +25,16 @@ const IDS_PER_REQUEST = 100
 const STEPS_PER_ID = 0.1
 
 /** The partition count of the transaction state topic: 0 until the first transactional producer starts. FindCoordinator would create it. */
-export const shardCount = ({ admin }: Here): number => admin.partitionCount(TRANSACTIONS_TOPIC)
+export const transactionStatePartitionCount = ({ admin }: ApiContext): number =>
+  admin.partitionCount(TRANSACTIONS_TOPIC)
 
 /** Maps each id to its coordinator. `complete` is true if the coordinator of every partition responded and none moved meanwhile. */
 export async function listTransactionalIds(
-  here: Here,
+  here: ApiContext,
   filter: TransactionFilter,
 ): Promise<{ readonly coordinators: ReadonlyMap<string, number>; readonly complete: boolean }> {
   const coordinators = new Map<string, number>()
-  const known = { led: new Set<number>(), partitions: shardCount(here) }
+  const known = { led: new Set<number>(), partitions: transactionStatePartitionCount(here) }
   if (known.partitions === 0) return { coordinators, complete: true }
   const turns = new Turns(here.timers)
   const lists = await Promise.all(
@@ -42,7 +43,7 @@ export async function listTransactionalIds(
         here,
         nodeId,
         (connection) =>
-          whileLeading(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
+          withLedPartitions(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
             const request = { stateFilters: [], producerIdFilters: [], ...filter }
             const response = await connection.request(listTransactions, () => request)
             throwIfError(response.errorCode, `transactions of node ${nodeId}`)
@@ -57,12 +58,12 @@ export async function listTransactionalIds(
       return list ?? known
     }),
   )
-  return { coordinators, complete: isComplete([...lists, known]) }
+  return { coordinators, complete: coversAllCoordinatorPartitions([...lists, known]) }
 }
 
 /** Returns descriptions in the order of `ids`, omitting expired ids. `complete` is true if every coordinator responded. */
 export async function describeTransactionalIds(
-  here: Here,
+  here: ApiContext,
   ids: readonly string[],
   coordinators: ReadonlyMap<string, number>,
 ): Promise<{ readonly found: readonly TransactionDescription[]; readonly complete: boolean }> {
@@ -87,14 +88,17 @@ export interface StableEnd extends TopicPartition {
   readonly highWatermark: number
 }
 
-/** Fetches last stable offsets and high watermarks, keyed by `keyOf`. Omits partitions whose leader did not respond. */
-export async function stableEnds(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<StableEnd>> {
+/** Fetches last stable offsets and high watermarks, keyed by `clientPartitionKey`. Omits partitions whose leader did not respond. */
+export async function fetchStableEnds(
+  here: ApiContext,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<StableEnd>> {
   // In this order, records that arrive in between cannot make a partition look held back.
-  const ends = await endsOf(here, partitions)
-  const stable = await stableEndsOf(here, partitions)
+  const ends = await fetchHighWatermarks(here, partitions)
+  const stable = await fetchLastStableOffsets(here, partitions)
   const found = new Map<string, StableEnd>()
   for await (const { topic, partition } of new Turns(here.timers).each(partitions)) {
-    const key = keyOf({ topic, partition })
+    const key = clientPartitionKey({ topic, partition })
     const [end, lastStableOffset] = [ends.get(key), stable.get(key)]
     if (end === undefined || lastStableOffset === undefined) continue
     const highWatermark = Math.max(end, lastStableOffset)
@@ -111,12 +115,15 @@ export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
   return [...ends]
     .filter(isHeldBack)
     .toSorted((a, b) => held(b) - held(a))
-    .slice(0, HOLDERS_MAX)
+    .slice(0, BLOCKING_PRODUCER_LOOKUPS_MAX)
 }
 
 /** Finds the producer id whose transaction holds back each partition, or null if that transaction has since ended. */
-export function transactionHoldersOf(here: Here, held: readonly StableEnd[]): Promise<ByPartition<number | null>> {
-  const stableAt = new Map(held.map((one) => [keyOf(one), one.lastStableOffset]))
+export function fetchBlockingProducers(
+  here: ApiContext,
+  held: readonly StableEnd[],
+): Promise<ByPartition<number | null>> {
+  const stableAt = new Map(held.map((one) => [clientPartitionKey(one), one.lastStableOffset]))
   return askLeaders(here, held, async (connection, led) => {
     const { topics } = await connection.request(describeProducers, () => ({
       topics: byTopic(led).map(([name, list]) => ({ name, partitionIndexes: list.map(({ partition }) => partition) })),
@@ -125,7 +132,7 @@ export function transactionHoldersOf(here: Here, held: readonly StableEnd[]): Pr
       partitions
         .filter(({ errorCode }) => errorCode === 0)
         .map(({ partitionIndex: partition, activeProducers }) => {
-          const key = keyOf({ topic, partition })
+          const key = clientPartitionKey({ topic, partition })
           // A transaction may begin below the last stable offset if its first records were deleted.
           const limit = stableAt.get(key) ?? -1
           const [oldest] = activeProducers

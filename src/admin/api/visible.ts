@@ -2,10 +2,10 @@
 // filtered by the same ACLs.
 
 import type { SeriesFilter } from '../../base/metrics/text-format.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { Event } from '../watch/cluster-watch.ts'
-import type { May } from './operation.ts'
+import type { IsAuthorized } from './operation.ts'
 
 const { alter, describe, describeConfigs } = AclOperation
 const { cluster, group, topic, transactionalId } = AclResource
@@ -15,12 +15,12 @@ const ANY_NAME = '*'
 /** Fields of node events that name no topic. */
 const NODE_FIELDS: ReadonlySet<string> = new Set(['node', 'cluster', 'reason', 'address', 'lane', 'listener', 'days'])
 
-export const mayDescribeTopic = (may: May, name: string): boolean => may(describe, topic, name)
-export const mayDescribeGroup = (may: May, id: string): boolean => may(describe, group, id)
-export const mayDescribeTransaction = (may: May, id: string): boolean => may(describe, transactionalId, id)
+export const mayDescribeTopic = (may: IsAuthorized, name: string): boolean => may(describe, topic, name)
+export const mayDescribeGroup = (may: IsAuthorized, id: string): boolean => may(describe, group, id)
+export const mayDescribeTransaction = (may: IsAuthorized, id: string): boolean => may(describe, transactionalId, id)
 
 /** The filter caches an ACL decision, so a stream must create a new filter each time. */
-export function eventFilter(may: May, admin: Pick<ClusterAdmin, 'topics'>): (event: Event) => boolean {
+export function eventFilter(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>): (event: Event) => boolean {
   let seesAll: boolean | undefined
   return ({ kind, fields }) => {
     const { topic: name, group: id, action, principals } = fields
@@ -32,9 +32,11 @@ export function eventFilter(may: May, admin: Pick<ClusterAdmin, 'topics'>): (eve
     if (!ids.every((one) => mayDescribeTransaction(may, one))) return false
     // Audit records say who did what to anything at all.
     const isAudit = action !== undefined || principals !== undefined
-    if (isAudit && !may(alter, cluster, CLUSTER_NAME)) return false
+    if (isAudit && !may(alter, cluster, CLUSTER_RESOURCE_NAME)) return false
     if (kind === 'config') {
-      return typeof name === 'string' ? may(describeConfigs, topic, name) : may(describeConfigs, cluster, CLUSTER_NAME)
+      return typeof name === 'string'
+        ? may(describeConfigs, topic, name)
+        : may(describeConfigs, cluster, CLUSTER_RESOURCE_NAME)
     }
     if (kind === 'topic' && typeof name === 'string') return true
     if (kind === 'node' && Object.keys(fields).every((one) => NODE_FIELDS.has(one))) return true
@@ -43,18 +45,18 @@ export function eventFilter(may: May, admin: Pick<ClusterAdmin, 'topics'>): (eve
   }
 }
 
-function mayDescribeAll(may: May, admin: Pick<ClusterAdmin, 'topics'>): boolean {
+function mayDescribeAll(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>): boolean {
   if (!mayDescribeTopic(may, ANY_NAME) || !mayDescribeGroup(may, ANY_NAME)) return false
   // A deny ACL overrides the wildcard.
   for (const name of admin.topics()) if (!mayDescribeTopic(may, name)) return false
   return true
 }
 
-export function seriesFilter(may: May): SeriesFilter {
+export function seriesFilter(may: IsAuthorized): SeriesFilter {
   return (label, value) => {
     if (label === 'topic') return mayDescribeTopic(may, value)
     if (label === 'group') return mayDescribeGroup(may, value)
     // DescribeClientQuotas requires the same ACL.
-    return label !== 'user' || may(describeConfigs, cluster, CLUSTER_NAME)
+    return label !== 'user' || may(describeConfigs, cluster, CLUSTER_RESOURCE_NAME)
   }
 }

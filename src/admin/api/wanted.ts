@@ -27,13 +27,13 @@ export function jsonSchemaOf(schema: z.core.$ZodType): JsonSchema {
 }
 
 /** Describes the accepted values, such as `a whole number from 1 to 5000`, `text` or `true or false`. */
-export function wanted(schema: JsonSchema): string {
+export function describeAcceptedValues(schema: JsonSchema): string {
   if (schema.$ref !== undefined) return schema.$ref.replace(/^.*\//, '')
   if (schema.enum !== undefined) return choice(schema.enum)
   const options = schema.anyOf ?? schema.oneOf
-  if (options !== undefined) return choice(options.map(wanted))
+  if (options !== undefined) return choice(options.map(describeAcceptedValues))
   if (typeof schema.type === 'object') {
-    return choice(schema.type.map((type) => wanted({ ...schema, type })))
+    return choice(schema.type.map((type) => describeAcceptedValues({ ...schema, type })))
   }
   switch (schema.type) {
     case 'integer':
@@ -45,7 +45,7 @@ export function wanted(schema: JsonSchema): string {
     case 'boolean':
       return 'true or false'
     case 'array':
-      return `a list, each ${wanted(schema.items ?? {})}`
+      return `a list, each ${describeAcceptedValues(schema.items ?? {})}`
     case 'object':
       return schema.properties === undefined
         ? 'an object: values by name'

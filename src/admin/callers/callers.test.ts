@@ -6,9 +6,9 @@ import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { HttpRequest } from '../../env/http.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { principalText } from '../../security/principal.ts'
-import { credentialOf, saltedForAll } from '../../security/sasl/scram-credential.ts'
+import { credentialOf, saltPasswordForAllMechanisms } from '../../security/sasl/scram-credential.ts'
 import { PasswordChecks } from '../../broker/login/password-checks.ts'
-import { callersWith } from '../testing/callers-with.ts'
+import { testAuthenticator } from '../testing/callers-with.ts'
 import type { Accounts } from './callers.ts'
 import { SESSIONS_MAX, SESSIONS_OF_USER_MAX, Sessions } from './sessions.ts'
 import { SESSION_HOURS_MAX } from './ways.ts'
@@ -18,7 +18,7 @@ const env = simulation.host('node').boot()
 const REFUSAL_MS = 100
 
 function credentialsFor(password: string): UserImage {
-  const salted = saltedForAll(password, (bytes) => env.random.bytes(bytes))
+  const salted = saltPasswordForAllMechanisms(password, (bytes) => env.random.bytes(bytes))
   return new Map(salted.map((one) => [one.mechanism, credentialOf(one.mechanism, one.saltedPassword, one)]))
 }
 
@@ -41,11 +41,11 @@ const request = (headers: HttpRequest['headers'] = {}, more = {}): HttpRequest =
 const basic = (text: string) => request({ authorization: `Basic ${Buffer.from(text).toString('base64')}` })
 const bearer = (token: string) => request({ authorization: `bearer  ${token}` })
 
-type Options = Parameters<typeof callersWith>[0]
+type Options = Parameters<typeof testAuthenticator>[0]
 const inSimulation = (options: Options = {}) =>
-  callersWith({ env, accounts: () => accounts, letsIn: () => false, ...options })
+  testAuthenticator({ env, accounts: () => accounts, letsIn: () => false, ...options })
 
-async function who(callers: ReturnType<typeof callersWith>, asked: HttpRequest): Promise<string> {
+async function who(callers: ReturnType<typeof testAuthenticator>, asked: HttpRequest): Promise<string> {
   const { principal, by } = await simulation.settle(callers.identify(asked))
   return principal === undefined ? 'nobody yet' : `${principalText(principal)} by ${by}`
 }

@@ -5,14 +5,21 @@ import type { KnownUsers, PasswordChecks } from '../../broker/login/password-che
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Env } from '../../env/env.ts'
 import type { HttpRequest } from '../../env/http.ts'
-import { type FailedLogin, FailedLogins } from '../../security/audit.ts'
+import { type FailedLogin, FailedLoginLog } from '../../security/audit.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
-import { ANONYMOUS, type Principal, TOKEN_BEARER } from '../../security/principal.ts'
+import { ANONYMOUS, type Principal, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { ApiError } from '../errors.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { areSame, Sessions } from './sessions.ts'
-import { bearerIn, cookieIn, HTTP_LISTENER, passwordIn, type PasswordShown, viaOf } from './shown.ts'
-import { SESSION_HOURS_MAX, type WayIn } from './ways.ts'
+import { hasSameCredentials, Sessions } from './sessions.ts'
+import {
+  bearerTokenOf,
+  cookieIn,
+  HTTP_LISTENER,
+  basicCredentialsOf,
+  type BasicCredentials,
+  requestSourceOf,
+} from './shown.ts'
+import { SESSION_HOURS_MAX, type HttpAuthMethod } from './ways.ts'
 
 /** The users of the cluster, as the node knows them. */
 export interface Accounts {
@@ -22,7 +29,7 @@ export interface Accounts {
   readonly refusalDelayMs: () => number
 }
 
-export interface CallersOptions {
+export interface HttpAuthenticatorOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
   /** The bearer token. If absent, any token that callers send is ignored. */
   readonly token?: string | undefined
@@ -34,11 +41,11 @@ export interface CallersOptions {
   readonly letsIn: (host: string) => boolean
 }
 
-export interface KnownCaller {
+export interface IdentifiedCaller {
   /** Undefined if the caller must log in. */
   readonly principal: Principal | undefined
   /** How the caller authenticated. */
-  readonly by: WayIn
+  readonly by: HttpAuthMethod
   /** Whether the authentication is still valid. A streamed response ends when this returns false. */
   readonly holds: () => boolean
 }
@@ -47,18 +54,18 @@ const NAME_BYTES = 6
 const REFUSED = 'the login failed: the user or the password is wrong'
 const always = (): boolean => true
 
-export class Callers {
-  readonly #options: CallersOptions
+export class HttpAuthenticator {
+  readonly #options: HttpAuthenticatorOptions
   readonly #sessions: Sessions
-  readonly #failedLogins: FailedLogins
+  readonly #failedLogins: FailedLoginLog
   /** The cookie name is random, because browsers send cookies to all ports of a host, which may run several nodes. */
   readonly #cookie: string
 
-  constructor(options: CallersOptions) {
+  constructor(options: HttpAuthenticatorOptions) {
     const { env } = options
     this.#options = options
     this.#sessions = new Sessions(env)
-    this.#failedLogins = new FailedLogins(env)
+    this.#failedLogins = new FailedLoginLog(env)
     this.#cookie = `chronik-${Buffer.from(env.random.bytes(NAME_BYTES)).toString('hex')}`
   }
 
@@ -72,21 +79,21 @@ export class Callers {
   }
 
   /** Throws ApiError if the request has invalid credentials. */
-  async identify(request: HttpRequest): Promise<KnownCaller> {
+  async identify(request: HttpRequest): Promise<IdentifiedCaller> {
     const { token, principalOf, letsIn } = this.#options
-    const given = bearerIn(request)
+    const given = bearerTokenOf(request)
     if (token !== undefined && given !== undefined) {
       if (!isSame(given, token)) {
         this.#audit(request, { mechanism: 'Bearer', reason: 'the token is wrong' })
         throw new ApiError('UNAUTHORIZED', 'authentication failed: the bearer token is wrong')
       }
-      return { principal: TOKEN_BEARER, by: 'token', holds: always }
+      return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
     }
-    const password = passwordIn(request)
+    const password = basicCredentialsOf(request)
     // A proxy may require its own passwords and forward them to a cluster that has no users.
     if (password !== undefined && this.#knowsUsers) {
       const { user, credentials } = await this.#check(password, request)
-      const holds = (): boolean => areSame(credentials, this.#credentialsOf(user))
+      const holds = (): boolean => hasSameCredentials(credentials, this.#credentialsOf(user))
       return { principal: { type: 'User', name: user }, by: 'password', holds }
     }
     const session = cookieIn(request, this.#cookieName(request))
@@ -108,7 +115,7 @@ export class Callers {
   }
 
   /** Returns the cookie of a new session. Throws ApiError. */
-  async logIn(request: HttpRequest, shown: PasswordShown): Promise<string> {
+  async logIn(request: HttpRequest, shown: BasicCredentials): Promise<string> {
     const { user, credentials } = await this.#check(shown, request)
     return this.#setCookie(request, this.#sessions.open(user, credentials), SESSION_HOURS_MAX)
   }
@@ -143,7 +150,7 @@ export class Callers {
 
   /** Verifies a password. An unknown user and a wrong password get the same response after the same delay. */
   async #check(
-    shown: PasswordShown | null,
+    shown: BasicCredentials | null,
     request: HttpRequest,
   ): Promise<{ readonly user: string; readonly credentials: UserImage }> {
     const { env } = this.#options
@@ -170,7 +177,7 @@ export class Callers {
   }
 
   #audit(request: HttpRequest, failed: Omit<FailedLogin, 'host' | 'listener' | 'via'>): void {
-    const from = { host: request.remoteHost, listener: HTTP_LISTENER, via: viaOf(request) }
+    const from = { host: request.remoteHost, listener: HTTP_LISTENER, via: requestSourceOf(request) }
     this.#failedLogins.record({ ...failed, ...from })
   }
 

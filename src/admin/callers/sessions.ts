@@ -46,7 +46,7 @@ export class Sessions {
     if (session === undefined) return undefined
     const { user, credentials, endsMs } = session
     const isOver = this.#env.clock.monotonicMs() >= endsMs
-    if (!isOver && areSame(credentials, users.get(user))) return user
+    if (!isOver && hasSameCredentials(credentials, users.get(user))) return user
     this.#sessions.delete(id)
     return undefined
   }
@@ -57,7 +57,7 @@ export class Sessions {
 }
 
 /** Whether the user still exists with the same password. Compares by value, because loading a snapshot creates new objects. */
-export function areSame(before: UserImage, now: UserImage | undefined): boolean {
+export function hasSameCredentials(before: UserImage, now: UserImage | undefined): boolean {
   if (before === now) return true
   return (
     before.size === now?.size &&

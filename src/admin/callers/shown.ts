@@ -1,29 +1,29 @@
 // Extracts credentials from the headers of an HTTP request.
 
 import type { HttpRequest } from '../../env/http.ts'
-import type { Via } from '../../security/authorizer.ts'
+import type { RequestInterface } from '../../security/authorizer.ts'
 import { CONSOLE_HEADER } from '../api-path.ts'
 
 /** The name of the port in logs and audit records. */
 export const HTTP_LISTENER = 'HTTP'
 
 /** Whether the request came from the console. Like a client id, this is self-reported and not verified. */
-export function viaOf({ headers }: Pick<HttpRequest, 'headers'>): Via {
+export function requestSourceOf({ headers }: Pick<HttpRequest, 'headers'>): RequestInterface {
   return headers[CONSOLE_HEADER] === undefined ? 'http' : 'console'
 }
 
-export interface PasswordShown {
+export interface BasicCredentials {
   readonly user: string
   readonly password: string
 }
 
 /** Returns the token of `Authorization: Bearer …`. */
-export function bearerIn({ headers }: Pick<HttpRequest, 'headers'>): string | undefined {
+export function bearerTokenOf({ headers }: Pick<HttpRequest, 'headers'>): string | undefined {
   return /^Bearer +(\S+)$/i.exec(headers['authorization'] ?? '')?.[1]
 }
 
 /** Parses `Authorization: Basic …`. Returns undefined if the header is absent, and null if it is malformed. */
-export function passwordIn({ headers }: Pick<HttpRequest, 'headers'>): PasswordShown | null | undefined {
+export function basicCredentialsOf({ headers }: Pick<HttpRequest, 'headers'>): BasicCredentials | null | undefined {
   const header = headers['authorization'] ?? ''
   if (!/^Basic( |$)/i.test(header)) return undefined
   const text = Buffer.from(header.slice('Basic '.length), 'base64').toString('utf8')

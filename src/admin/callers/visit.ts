@@ -2,22 +2,22 @@
 
 import type { HttpRequest } from '../../env/http.ts'
 import { principalText } from '../../security/principal.ts'
-import type { Visit } from '../api/operation.ts'
-import type { Callers, KnownCaller } from './callers.ts'
+import type { CallerIdentity } from '../api/operation.ts'
+import type { HttpAuthenticator, IdentifiedCaller } from './callers.ts'
 
-export class CallerVisit implements Visit {
-  readonly #callers: Callers
+export class RequestIdentity implements CallerIdentity {
+  readonly #callers: HttpAuthenticator
   readonly #request: HttpRequest
-  readonly #caller: KnownCaller
+  readonly #caller: IdentifiedCaller
   #cookie: string | undefined
 
-  constructor(callers: Callers, request: HttpRequest, caller: KnownCaller) {
+  constructor(callers: HttpAuthenticator, request: HttpRequest, caller: IdentifiedCaller) {
     this.#callers = callers
     this.#request = request
     this.#caller = caller
   }
 
-  get who(): Visit['who'] {
+  get who(): CallerIdentity['who'] {
     const { principal, by } = this.#caller
     return { principal: principal === undefined ? null : principalText(principal), by, ways: [...this.#callers.ways] }
   }
@@ -31,7 +31,7 @@ export class CallerVisit implements Visit {
     return this.#cookie === undefined ? {} : { 'set-cookie': this.#cookie }
   }
 
-  async logIn(as: Parameters<Visit['logIn']>[0]): Promise<void> {
+  async logIn(as: Parameters<CallerIdentity['logIn']>[0]): Promise<void> {
     this.#cookie = await this.#callers.logIn(this.#request, as)
   }
 

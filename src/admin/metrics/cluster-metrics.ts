@@ -1,14 +1,14 @@
 // Cluster metrics: peer nodes, the controller, and the consumer groups that this node coordinates.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { Metrics, Pause } from '../../base/metrics/registry.ts'
+import type { Metrics, ScrapeYieldPoint } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Clock, Timers } from '../../env/env.ts'
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import { declareGroupMetrics } from '../../groups/group-metrics.ts'
 import type { ClusterNode } from '../../peers/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
-import type { Share } from '../../share/share.ts'
+import type { ShareManager } from '../../share/share.ts'
 import { declareLinkedTopicMetrics, LinkedTopics } from '../linked-topics.ts'
 import { EndOffsets } from './end-offsets.ts'
 import { type ReaderPosition, SkippedOffsets, type SkippedOffsetsOptions } from './skipped-offsets.ts'
@@ -22,7 +22,7 @@ export interface ClusterParts {
   readonly host: RaftLogHost
   readonly controller: MetadataView
   readonly groups: GroupCoordinator
-  readonly share: Pick<Share, 'coordinatedTopics' | 'coordinatedPositions' | 'declareMetrics'>
+  readonly share: Pick<ShareManager, 'coordinatedTopics' | 'coordinatedPositions' | 'declareMetrics'>
   readonly partitions: SkippedOffsetsOptions['partitions']
 }
 
@@ -78,8 +78,11 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
 }
 
 /** The broker does not know a consumer group's isolation level, and assumes `read_committed`. */
-function* positionsOf(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<ReaderPosition | Pause> {
-  for (const { committed } of groups.coordinated()) {
+function* positionsOf(
+  groups: GroupCoordinator,
+  share: ClusterParts['share'],
+): Iterable<ReaderPosition | ScrapeYieldPoint> {
+  for (const { committed } of groups.coordinatedGroups()) {
     for (const { topic, partition, entry } of committed) {
       yield { topic, partition, offset: entry.offset, readCommitted: true }
     }
@@ -92,10 +95,10 @@ function* positionsOf(groups: GroupCoordinator, share: ClusterParts['share']): I
 const OFFSETS_PER_TURN = 2_000
 
 /** Yields the topics for which groups have committed offsets or share state. */
-function* topicsRead(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<string | Pause> {
+function* topicsRead(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<string | ScrapeYieldPoint> {
   const topics = share.coordinatedTopics()
   let seen = 0
-  for (const { committed } of groups.coordinated()) {
+  for (const { committed } of groups.coordinatedGroups()) {
     for (const { topic } of committed) {
       topics.add(topic)
       if (++seen % OFFSETS_PER_TURN === 0) yield undefined

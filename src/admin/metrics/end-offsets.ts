@@ -2,7 +2,7 @@
 // queries the leaders of such partitions, with one RPC per node.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import type { Pause } from '../../base/metrics/registry.ts'
+import type { ScrapeYieldPoint } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import type { Timers } from '../../env/env.ts'
@@ -20,7 +20,7 @@ export interface EndOffsetsOptions {
   readonly host: Pick<RaftLogHost, 'get' | 'leaderOf' | 'isUp'>
   readonly controller: Pick<MetadataView, 'image'>
   /** The topics whose high watermarks are needed. */
-  readonly topics: () => Iterable<string | Pause>
+  readonly topics: () => Iterable<string | ScrapeYieldPoint>
 }
 
 const ANSWER_MS_MAX = 1_000

@@ -1,6 +1,6 @@
 // Process and machine metrics. The `process_*` names are those of the Prometheus client libraries.
 
-import { SECONDS } from '../../base/metrics/buckets.ts'
+import { SECONDS_BUCKETS } from '../../base/metrics/buckets.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
@@ -26,7 +26,7 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
 export function watchLoop(metrics: Metrics, { host }: Pick<Env, 'host'>): () => void {
   const delays = metrics.histogram(
     { name: 'chronik_event_loop_delay_seconds', help: 'Event loop delay, sampled twenty times per second' },
-    SECONDS,
+    SECONDS_BUCKETS,
   )
   return host.watchLoop((seconds) => delays.observe(seconds))
 }

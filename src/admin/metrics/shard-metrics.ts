@@ -2,7 +2,7 @@
 // because the text format allows each family only once.
 
 import type { Metrics } from '../../base/metrics/registry.ts'
-import { familyLines, isShown, type SeriesFilter } from '../../base/metrics/text-format.ts'
+import { metricFamilyLines, lineMatchesSeriesFilter, type SeriesFilter } from '../../base/metrics/text-format.ts'
 import type { Timers } from '../../env/env.ts'
 
 /** Maps a metric family's HELP and TYPE lines to its series, in chunks of complete lines. */
@@ -56,7 +56,7 @@ export async function shardPage(metrics: Metrics, index: number, timers: Timers)
     const extra = family.labels.includes('shard') ? [] : [`shard="${index}"`]
     const pieces: string[] = []
     let piece = ''
-    for (const lines of familyLines(family, undefined, extra)) {
+    for (const lines of metricFamilyLines(family, undefined, extra)) {
       if (lines.startsWith('#')) page.set(lines, pieces)
       else piece += lines
       if (lines !== '' && piece.length < PIECE_CHARACTERS) continue
@@ -76,7 +76,9 @@ export function* mergePages(pages: readonly ShardPage[], shows?: SeriesFilter): 
   for (const header of [...headers].toSorted()) {
     text += header
     for (const piece of pages.flatMap((page) => page.get(header) ?? [])) {
-      text += shows ? piece.replaceAll(/[^\n]*\n/g, (line) => (isShown(line, shows) ? line : '')) : piece
+      text += shows
+        ? piece.replaceAll(/[^\n]*\n/g, (line) => (lineMatchesSeriesFilter(line, shows) ? line : ''))
+        : piece
       seen += piece.length
       if (seen < PIECE_CHARACTERS) continue
       yield text

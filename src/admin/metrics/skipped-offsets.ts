@@ -2,7 +2,7 @@
 // for other partitions the leader is asked. Every count is a lower bound, so lag is never understated.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { Pause } from '../../base/metrics/registry.ts'
+import type { ScrapeYieldPoint } from '../../base/metrics/registry.ts'
 import { Level } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
@@ -30,7 +30,7 @@ export interface SkippedOffsetsOptions {
   readonly host: Pick<RaftLogHost, 'leaderOf'>
   readonly controller: Pick<MetadataView, 'image'>
   readonly partitions: { getById(topicId: string, index: number): Partition | undefined }
-  readonly positions: () => Iterable<ReaderPosition | Pause>
+  readonly positions: () => Iterable<ReaderPosition | ScrapeYieldPoint>
 }
 
 const partitionQuery = json.object({

@@ -10,7 +10,7 @@ const LOOKUPS_PER_TURN = 5_000
 
 export function declareUncommittedPartitions(
   metrics: Metrics,
-  groups: Pick<GroupCoordinator, 'coordinated'>,
+  groups: Pick<GroupCoordinator, 'coordinatedGroups'>,
   controller: Pick<MetadataView, 'image'>,
 ): void {
   metrics.readEach(
@@ -23,7 +23,7 @@ export function declareUncommittedPartitions(
     function* () {
       const { topics } = controller.image
       let lookups = 0
-      for (const { group, committed } of groups.coordinated()) {
+      for (const { group, committed } of groups.coordinatedGroups()) {
         const commits = new Map<string, number>()
         if (hasKnownSubscription(group)) {
           for (const topic of topics.keys()) if (group.isSubscribedTo(topic)) commits.set(topic, 0)

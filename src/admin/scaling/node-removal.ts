@@ -3,7 +3,7 @@
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
-import { type Departure, furtherShardsOf } from '../../controller/members/removal.ts'
+import { type Departure, otherShardsOf } from '../../controller/members/removal.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { machineNameOf } from '../../controller/placement.ts'
@@ -13,8 +13,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
 import { poll, type RetryEnv } from '../../env/retry.ts'
 import type { ReassignmentTracker } from './reassignment-tracker.ts'
-import { previewRemoval, stallReasons, withoutMoves } from './removal-preview.ts'
-import { NO_CONTROLLER, type AdminRefusal, isPassing, refused, refusedBy } from './results.ts'
+import { previewRemoval, stallReasons, previewWithoutMoves } from './removal-preview.ts'
+import { NO_CONTROLLER, type AdminRefusal, isRetriableAdminError, adminRefusal, adminRefusalOf } from './results.ts'
 import type { RemovalOptions, RemovalReport, RemovalState } from './scaling-admin.ts'
 
 export interface ScalingParts {
@@ -33,7 +33,7 @@ const ELECTION_POLL_MS = 50
  * Waits for a controller for as long as an election takes. Changing the metadata voters causes one, as may the death of the leaving
  * node.
  */
-export function hasController(parts: ScalingParts): Promise<boolean> {
+export function waitForController(parts: ScalingParts): Promise<boolean> {
   const policy = { delay: ELECTION_POLL_MS, timeoutMs: ELECTION_MS_MAX }
   return poll(parts, policy, () => parts.controller.controllerId !== undefined)
 }
@@ -41,10 +41,10 @@ export function hasController(parts: ScalingParts): Promise<boolean> {
 const RETRY_MS = 200
 
 /** Retries `attempt` on transient errors, for as long as an election takes. */
-export function persistently<T>(
+export function retryAdminOperation<T>(
   env: RetryEnv,
   attempt: () => Promise<AdminResult<T>>,
-  mayPass: (refusal: AdminRefusal) => boolean = isPassing,
+  mayPass: (refusal: AdminRefusal) => boolean = isRetriableAdminError,
 ): Promise<AdminResult<T>> {
   const until = (result: AdminResult<T>): boolean => result.ok || !mayPass(result)
   return poll(env, { delay: RETRY_MS, timeoutMs: ELECTION_MS_MAX, until }, attempt)
@@ -64,7 +64,7 @@ export class NodeRemoval {
     const { controller, probe, tracker, metadataVoters } = this.#parts
     const nodeId = asNodeId(id)
     if (waitMs > 0) await this.#whileLeaving(nodeId, waitMs)
-    if (!controller.image.removedMembers.has(nodeId)) await hasController(this.#parts)
+    if (!controller.image.removedMembers.has(nodeId)) await waitForController(this.#parts)
     const { image } = controller
     const departure = departureOf(image, nodeId, options)
     if ('error' in departure) return departure
@@ -78,7 +78,7 @@ export class NodeRemoval {
     const preview =
       state === 'member'
         ? await previewRemoval(this.#parts, departure)
-        : withoutMoves(isIdle ? stallReasons(this.#parts, departure) : [])
+        : previewWithoutMoves(isIdle ? stallReasons(this.#parts, departure) : [])
     if ('error' in preview) return preview
     const metadataVoter = metadataVoters().some((voter) => nodes.includes(voter))
     const facts = { up: probe.isUp(nodeId), metadataVoter }
@@ -94,11 +94,11 @@ export class NodeRemoval {
       const preview = await previewRemoval(this.#parts, departure)
       if ('error' in preview) return preview
       const { obstacles } = preview
-      if (obstacles.length > 0) return refused('REMOVAL_BLOCKED', obstacles.join('\n'))
+      if (obstacles.length > 0) return adminRefusal('REMOVAL_BLOCKED', obstacles.join('\n'))
     }
     for (const nodeId of departure.nodes) {
       const result = await controller.changeMember({ kind: 'leave', nodeId })
-      if (result.errorCode !== ErrorCode.NONE) return refusedBy(result)
+      if (result.errorCode !== ErrorCode.NONE) return adminRefusalOf(result)
     }
     return { ok: true, value: { state: stateOfAll(controller.image, departure.nodes) } }
   }
@@ -111,9 +111,9 @@ export class NodeRemoval {
     if ('error' in departure) return departure
     for (const nodeId of departure.nodes.toReversed()) {
       // Retry here, because a repeated call would no longer know that the node was leaving, and so which moves to cancel.
-      const stayed = await persistently(this.#parts, async () => {
+      const stayed = await retryAdminOperation(this.#parts, async () => {
         const result = await controller.changeMember({ kind: 'stay', nodeId })
-        return result.errorCode === ErrorCode.NONE ? { ok: true, value: nodeId } : refusedBy(result)
+        return result.errorCode === ErrorCode.NONE ? { ok: true, value: nodeId } : adminRefusalOf(result)
       })
       if (!stayed.ok) return stayed
     }
@@ -167,11 +167,11 @@ function departureOf(
   if (stateOf(image, nodeId) === undefined) return unknownNode(image, nodeId)
   if (!machine) return { nodes: [nodeId], mayName }
   const name = machineNameOf(image, nodeId)
-  if (name === String(nodeId)) return { nodes: [...furtherShardsOf(image, nodeId), nodeId], mayName }
-  return refused('UNKNOWN_NODE', `there is no machine ${nodeId}; node ${nodeId} is a shard of machine ${name}`)
+  if (name === String(nodeId)) return { nodes: [...otherShardsOf(image, nodeId), nodeId], mayName }
+  return adminRefusal('UNKNOWN_NODE', `there is no machine ${nodeId}; node ${nodeId} is a shard of machine ${name}`)
 }
 
 function unknownNode({ members }: MetadataImage, nodeId: NodeId): AdminRefusal {
   const ids = [...members.keys()].toSorted((a, b) => a - b)
-  return refused('UNKNOWN_NODE', `there is no node ${nodeId}; the cluster has ${ids.join(', ')}`)
+  return adminRefusal('UNKNOWN_NODE', `there is no node ${nodeId}; the cluster has ${ids.join(', ')}`)
 }

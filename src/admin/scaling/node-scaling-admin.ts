@@ -9,15 +9,15 @@ import {
   movingPartitions,
   nodeIdsOf,
   votingNodes,
-  without,
+  votersWithout,
 } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
-import { hasController, NodeRemoval, persistently, type ScalingParts } from './node-removal.ts'
-import { NO_CONTROLLER, type AdminRefusal, refused, refusedAbout, refusedBy } from './results.ts'
+import { waitForController, NodeRemoval, retryAdminOperation, type ScalingParts } from './node-removal.ts'
+import { NO_CONTROLLER, type AdminRefusal, adminRefusal, redactedAdminRefusal, adminRefusalOf } from './results.ts'
 import type {
   BalanceReport,
-  NamingOptions,
+  TopicVisibilityOptions,
   PartitionFilter,
   Reassignments,
   ReassignRequest,
@@ -45,12 +45,12 @@ export class NodeScalingAdmin implements ScalingAdmin {
     const { controller } = this.#parts
     const replicas = votingNodes(controller.image, request)
     const [result] = await controller.alterReassignments([request])
-    return result!.errorCode === ErrorCode.NONE ? { ok: true, value: { replicas } } : refusedBy(result!)
+    return result!.errorCode === ErrorCode.NONE ? { ok: true, value: { replicas } } : adminRefusalOf(result!)
   }
 
   async cancelReassignments(
     filter: PartitionFilter,
-    options: NamingOptions = {},
+    options: TopicVisibilityOptions = {},
   ): Promise<AdminResult<{ cancelled: number }>> {
     return (
       unknownIn(this.#parts.controller.image, filter) ??
@@ -65,17 +65,17 @@ export class NodeScalingAdmin implements ScalingAdmin {
   async balance({
     execute,
     mayName = () => true,
-  }: NamingOptions & { readonly execute: boolean }): Promise<AdminResult<BalanceReport>> {
+  }: TopicVisibilityOptions & { readonly execute: boolean }): Promise<AdminResult<BalanceReport>> {
     const { controller, probe, timers } = this.#parts
-    if (!(await hasController(this.#parts))) return NO_CONTROLLER
+    if (!(await waitForController(this.#parts))) return NO_CONTROLLER
     let mayPass = false
-    const proposed = await persistently(
+    const proposed = await retryAdminOperation(
       this.#parts,
       async () => {
         const value = await proposeBalance(controller.image, probe, timers)
         if (value.obstacle === undefined) return { ok: true, value }
         mayPass = value.mayPass === true
-        return refused('BALANCE_BLOCKED', value.obstacle)
+        return adminRefusal('BALANCE_BLOCKED', value.obstacle)
       },
       () => mayPass,
     )
@@ -85,7 +85,8 @@ export class NodeScalingAdmin implements ScalingAdmin {
     const { moves, nodes } = proposal.plan
     if (execute) {
       const { started, refusal } = await submitMoves(controller, moves)
-      if (refusal !== undefined) return afterSome(refusedAbout(refusal.topic, refusal, mayName), started, 'started')
+      if (refusal !== undefined)
+        return afterSome(redactedAdminRefusal(refusal.topic, refusal, mayName), started, 'started')
     }
     let [copies, bytes] = [0, 0]
     for (const move of moves) {
@@ -114,24 +115,24 @@ export class NodeScalingAdmin implements ScalingAdmin {
     // can't take one.
     const stays = (id: NodeId): boolean => controller.image.members.get(id)?.leaving === false
     const isUndone = ({ reassignment: { original, target } }: MovingPartition): boolean => {
-      const removed = nodeIdsOf(without(original, target))
+      const removed = nodeIdsOf(votersWithout(original, target))
       return (
         removed.some((id) => kept.has(id)) &&
         nodeIdsOf(original).every(stays) &&
         removed.every((id) => probe.takesReplicas(id))
       )
     }
-    const cancelled = await persistently(this.#parts, () => this.#cancel(isUndone, options))
+    const cancelled = await retryAdminOperation(this.#parts, () => this.#cancel(isUndone, options))
     return cancelled.ok ? { ok: true, value: { state: 'member' } } : cancelled
   }
 
   /** Cancels as many matching reassignments as possible, and returns the first error. */
   async #cancel(
     matches: (moving: MovingPartition) => boolean,
-    { mayName = () => true }: NamingOptions,
+    { mayName = () => true }: TopicVisibilityOptions,
   ): Promise<AdminResult<{ cancelled: number }>> {
     const { controller } = this.#parts
-    if (!(await hasController(this.#parts))) return NO_CONTROLLER
+    if (!(await waitForController(this.#parts))) return NO_CONTROLLER
     const items = [...movingPartitions(controller.image)]
       .filter(matches)
       .map(({ topic, partition }) => ({ topic: topic.name, partition: partition.index, replicas: null }))
@@ -141,7 +142,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
       const batch = items.slice(at, at + REASSIGNMENTS_PER_BATCH)
       for (const [i, result] of (await controller.alterReassignments(batch)).entries()) {
         if (result.errorCode === ErrorCode.NONE) cancelled++
-        else if (!OVER.includes(result.errorCode)) refusal ??= refusedAbout(batch[i]!.topic, result, mayName)
+        else if (!OVER.includes(result.errorCode)) refusal ??= redactedAdminRefusal(batch[i]!.topic, result, mayName)
       }
       if (refusal !== undefined && refusal.error.code !== 'INVALID_REPLICA_ASSIGNMENT') break
     }
@@ -155,7 +156,7 @@ const OVER: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCod
 
 function afterSome({ error }: AdminRefusal, count: number, verb: string): AdminRefusal {
   const others = count === 0 ? '' : ` (Other reassignments ${verb}: ${count}.)`
-  return refused(error.code, `${error.message}${others}`)
+  return adminRefusal(error.code, `${error.message}${others}`)
 }
 
 function unknownIn(image: MetadataImage, filter: PartitionFilter): AdminRefusal | undefined {
@@ -164,5 +165,5 @@ function unknownIn(image: MetadataImage, filter: PartitionFilter): AdminRefusal 
   const count = image.topics.get(topic)?.partitions.length
   if (count !== undefined && partition < count) return undefined
   const message = count === undefined ? `there is no topic ${topic}` : `${topic} has the partitions 0 to ${count - 1}`
-  return refused('UNKNOWN_TOPIC_OR_PARTITION', message)
+  return adminRefusal('UNKNOWN_TOPIC_OR_PARTITION', message)
 }

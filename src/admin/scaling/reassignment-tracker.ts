@@ -13,7 +13,7 @@ import {
   movingPartitions,
   nodeIdsOf,
   type Reassignment,
-  without,
+  votersWithout,
 } from '../../controller/reassignment/membership.ts'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
@@ -138,10 +138,10 @@ export class ReassignmentTracker {
   #progressOf(group: MovingGroup, size: number, catchUps: readonly CatchUp[], isReported: boolean): MoveProgress {
     const { topic, partition, membership, reassignment } = group
     const { original, target, step, startedMs } = reassignment
-    const adding = nodeIdsOf(without(target, membership.voters))
+    const adding = nodeIdsOf(votersWithout(target, membership.voters))
     const learners = catchUps.filter(({ nodeId }) => adding.includes(nodeId))
     const replicaBytes = learners[0]?.bytesTotal ?? size
-    const copies = Math.max(adding.length, without(target, original).length)
+    const copies = Math.max(adding.length, votersWithout(target, original).length)
     const bytes = copies * replicaBytes
     const copying = sum(learners.map(({ bytesDone }) => Math.min(bytesDone, replicaBytes)))
     const bytesCopied = (copies - adding.length) * replicaBytes + copying

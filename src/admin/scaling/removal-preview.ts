@@ -12,7 +12,7 @@ import {
   planEvacuation,
 } from '../../controller/reassignment/evacuation.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
-import { type AdminRefusal, isPassing, refused, refusedBy } from './results.ts'
+import { type AdminRefusal, isRetriableAdminError, adminRefusal, adminRefusalOf } from './results.ts'
 import type { RemovalReport } from './scaling-admin.ts'
 
 interface Parts {
@@ -22,7 +22,7 @@ interface Parts {
 
 type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
 
-export const withoutMoves = (obstacles: readonly string[]): Preview => ({ moves: [], bytes: 0, obstacles })
+export const previewWithoutMoves = (obstacles: readonly string[]): Preview => ({ moves: [], bytes: 0, obstacles })
 
 /** Returns an AdminRefusal if the controller could not be reached. That does not mean that the removal is blocked. */
 export async function previewRemoval(parts: Parts, departure: Departure): Promise<Preview | AdminRefusal> {
@@ -31,11 +31,11 @@ export async function previewRemoval(parts: Parts, departure: Departure): Promis
   const { image } = controller
   // The controller checks one node at a time, and names no topics.
   const obstacle = leaveObstacle(image, departure, controller.brokerConfigs())
-  if (obstacle !== undefined) return withoutMoves([obstacle])
+  if (obstacle !== undefined) return previewWithoutMoves([obstacle])
   if (check.errorCode !== ErrorCode.NONE) {
-    const refusal = refusedBy(check)
-    if (!isPassing(refusal)) return withoutMoves([refusal.error.message])
-    return refused('NO_LEADER', `the controller could not check the removal: ${errorName(check.errorCode)}`)
+    const refusal = adminRefusalOf(check)
+    if (!isRetriableAdminError(refusal)) return previewWithoutMoves([refusal.error.message])
+    return adminRefusal('NO_LEADER', `the controller could not check the removal: ${errorName(check.errorCode)}`)
   }
   const plan = planOf(parts, departure)
   const ids = plan.moves.map(({ topic, partition }) => logIdOf(image.topics.get(topic)!, partition))

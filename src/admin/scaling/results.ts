@@ -10,12 +10,12 @@ export interface AdminRefusal {
   readonly error: AdminError
 }
 
-export const refused = (code: AdminErrorCode, message: string): AdminRefusal => ({
+export const adminRefusal = (code: AdminErrorCode, message: string): AdminRefusal => ({
   ok: false,
   error: { code, message },
 })
 
-export const NO_CONTROLLER = refused(
+export const NO_CONTROLLER = adminRefusal(
   'NO_LEADER',
   'no controller is known: a majority of the metadata voters is down or unreachable',
 )
@@ -30,24 +30,29 @@ const CODES: Readonly<Partial<Record<number, AdminErrorCode>>> = {
 }
 
 /** Whether the error is transient, so that a retry may succeed. */
-export const isPassing = ({ error }: AdminRefusal): boolean => error.code === 'NO_LEADER' || error.code === 'TIMED_OUT'
+export const isRetriableAdminError = ({ error }: AdminRefusal): boolean =>
+  error.code === 'NO_LEADER' || error.code === 'TIMED_OUT'
 
-/** Like `refusedBy`, but hides the controller's message if it names a topic that the caller may not describe. */
-export function refusedAbout(topic: string, result: CommandResult, mayName: (topic: string) => boolean): AdminRefusal {
-  const { error } = refusedBy(result)
-  if (mayName(topic) || !error.message.includes(topic)) return refused(error.code, error.message)
+/** Like `adminRefusalOf`, but hides the controller's message if it names a topic that the caller may not describe. */
+export function redactedAdminRefusal(
+  topic: string,
+  result: CommandResult,
+  mayName: (topic: string) => boolean,
+): AdminRefusal {
+  const { error } = adminRefusalOf(result)
+  if (mayName(topic) || !error.message.includes(topic)) return adminRefusal(error.code, error.message)
   const name = errorName(result.errorCode)
-  return refused(error.code, `A partition of a topic that you may not describe was refused: ${name}.`)
+  return adminRefusal(error.code, `A partition of a topic that you may not describe was refused: ${name}.`)
 }
 
 /** Errors that are not in `CODES` become TIMED_OUT, which means an unknown outcome. */
-export function refusedBy({ errorCode, errorMessage }: CommandResult): AdminRefusal {
-  return refused(CODES[errorCode] ?? 'TIMED_OUT', errorMessage ?? `error ${errorCode}`)
+export function adminRefusalOf({ errorCode, errorMessage }: CommandResult): AdminRefusal {
+  return adminRefusal(CODES[errorCode] ?? 'TIMED_OUT', errorMessage ?? `error ${errorCode}`)
 }
 
 /** For HTTP handlers: throws ApiError unless the command succeeded. A definite refusal without an admin error code keeps Kafka's. */
-export function requireDone(result: CommandResult): void {
+export function throwIfCommandFailed(result: CommandResult): void {
   if (result.errorCode === ErrorCode.NONE) return
-  const { code, message } = refusedBy(result).error
+  const { code, message } = adminRefusalOf(result).error
   throw new ApiError(code === 'TIMED_OUT' && !isUndecided(result) ? errorName(result.errorCode) : code, message)
 }

@@ -1,10 +1,10 @@
 // The node's interface for moving partitions and removing nodes. The HTTP API is one of its callers.
 
-import type { AnswerOf } from '../api/operation.ts'
+import type { OperationResponse } from '../api/operation.ts'
 import type { scalingOperations } from '../api/operations/scaling.ts'
 import type { AdminResult } from '../cluster-admin.ts'
 
-type Answer<Name extends keyof typeof scalingOperations> = AnswerOf<(typeof scalingOperations)[Name]>
+type Answer<Name extends keyof typeof scalingOperations> = OperationResponse<(typeof scalingOperations)[Name]>
 
 export type Reassignments = Answer<'reassignments'>
 export type ReassignmentProgress = Reassignments['progress']
@@ -26,12 +26,12 @@ export interface PartitionFilter {
   readonly partition?: number | undefined
 }
 
-export interface NamingOptions {
+export interface TopicVisibilityOptions {
   /** Whether messages may name the topic. Default: all may be named. */
   readonly mayName?: (topic: string) => boolean
 }
 
-export interface RemovalOptions extends NamingOptions {
+export interface RemovalOptions extends TopicVisibilityOptions {
   /** The node is the first shard of a machine, and the request is about all of its shards. */
   readonly machine?: boolean
 }
@@ -43,10 +43,10 @@ export interface ScalingAdmin {
   reassign(request: ReassignRequest): Promise<AdminResult<Answer<'reassign'>>>
   cancelReassignments(
     filter: PartitionFilter,
-    options?: NamingOptions,
+    options?: TopicVisibilityOptions,
   ): Promise<AdminResult<Answer<'cancelReassignments'>>>
   /** Without `execute`, it only plans. */
-  balance(options: NamingOptions & { readonly execute: boolean }): Promise<AdminResult<BalanceReport>>
+  balance(options: TopicVisibilityOptions & { readonly execute: boolean }): Promise<AdminResult<BalanceReport>>
   /** `waitMs`: while the node is leaving, how long to wait for its removal. */
   removal(nodeId: number, options?: RemovalOptions & { readonly waitMs?: number }): Promise<AdminResult<RemovalReport>>
   removeNode(nodeId: number, options?: RemovalOptions): Promise<AdminResult<RemovalState>>

@@ -5,7 +5,7 @@ import type { NetAddress } from '../../env/network.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import { callHttp, type HttpAnswer } from '../../env/node/http-client.ts'
 import { API_PATH } from '../api-path.ts'
-import type { AnswerOf, OperationInput, Operation } from '../api/operation.ts'
+import type { OperationResponse, OperationInput, Operation } from '../api/operation.ts'
 import { type OperationName, type Operations, operations } from '../api/operations.ts'
 
 interface Asked {
@@ -14,7 +14,7 @@ interface Asked {
   readonly body?: unknown
 }
 
-export interface Refused {
+export interface ApiErrorReply {
   readonly status: number
   readonly code: string
   readonly message: string
@@ -37,19 +37,19 @@ export class ApiCaller {
   async call<Name extends OperationName>(
     name: Name,
     asked: Asked & { readonly params?: Partial<OperationInput<Operations[Name]>['params']> } = {},
-  ): Promise<AnswerOf<Operations[Name]>> {
+  ): Promise<OperationResponse<Operations[Name]>> {
     const operation: Operation = operations[name]
     const { status, body } = await this.#send(operation, asked)
     assert.equal(status, operation.status ?? 200, `${name}: ${body}`)
-    if (operation.answer === undefined) return body as AnswerOf<Operations[Name]>
+    if (operation.answer === undefined) return body as OperationResponse<Operations[Name]>
     const value: unknown = JSON.parse(body)
     const checked = operation.answer.safeParse(value)
     assert.deepEqual(checked.error?.issues, undefined, `${name} answers what it does not promise`)
-    return value as AnswerOf<Operations[Name]>
+    return value as OperationResponse<Operations[Name]>
   }
 
   /** Fails unless the request is rejected with an API error body. */
-  async refused(name: OperationName, asked: Asked = {}): Promise<Refused> {
+  async refused(name: OperationName, asked: Asked = {}): Promise<ApiErrorReply> {
     const { status, body } = await this.#send(operations[name], asked)
     assert.ok(status >= 400, `${name} was not refused: ${body}`)
     const { error } = JSON.parse(body) as { error: { code: string; message: string } }

@@ -7,7 +7,7 @@ import type {
   ClusterAdmin,
   ClusterOverview,
   DrainAccepted,
-  LevelView,
+  FeatureLevelView,
   MetadataCopy,
   NodeView,
   PartitionView,
@@ -26,7 +26,7 @@ export class FakeCluster implements ClusterAdmin {
   failure: AdminError | undefined
   suspects: SuspectsView | undefined
   metadataOffset = 5
-  level: LevelView = { inForce: 1, known: 2 }
+  level: FeatureLevelView = { inForce: 1, known: 2 }
   /** By `<topic>-<partition>`. */
   readonly tiers = new Map<string, TierView>()
   readonly nodes: NodeView[] = [1, 2, 3].map(fakeNode)

@@ -3,17 +3,21 @@
 import assert from 'node:assert/strict'
 import { Limiter } from '../../env/limiter.ts'
 import { NodeTimers } from '../../env/node/node-clock.ts'
-import type { Here, KafkaAccess } from '../api/here.ts'
+import type { ApiContext, KafkaAccess } from '../api/here.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
-import type { Feed } from '../watch/feed.ts'
+import type { ClusterEventStream } from '../watch/feed.ts'
 
-export function hereWith(admin: ClusterAdmin, losses?: LossAdmin, cleaner?: Here['cleaner']): Promise<Here> {
+export function testApiContext(
+  admin: ClusterAdmin,
+  losses?: LossAdmin,
+  cleaner?: ApiContext['cleaner'],
+): Promise<ApiContext> {
   return Promise.resolve({
     admin,
-    get controller(): Here['controller'] {
+    get controller(): ApiContext['controller'] {
       return assert.fail('the test asks for something that takes a controller')
     },
     get losses(): LossAdmin {
@@ -27,7 +31,7 @@ export function hereWith(admin: ClusterAdmin, losses?: LossAdmin, cleaner?: Here
     get watch(): ClusterWatch {
       return assert.fail('the test asks for something that takes other nodes')
     },
-    get feed(): Feed {
+    get feed(): ClusterEventStream {
       return assert.fail('the test asks for something that takes other nodes')
     },
     get reports(): ChaosReports {

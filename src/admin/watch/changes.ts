@@ -12,13 +12,13 @@ export interface ChangesOptions {
 }
 
 /** Logs changes until the returned function is called. */
-export function logChanges({ log, nodeId, controller }: ChangesOptions): () => void {
+export function logMetadataChanges({ log, nodeId, controller }: ChangesOptions): () => void {
   return controller.onChange((change) => {
-    if (controller.controllerId === nodeId) say(log, change)
+    if (controller.controllerId === nodeId) logMetadataChange(log, change)
   })
 }
 
-function say(log: Logger, change: MetadataChange): void {
+function logMetadataChange(log: Logger, change: MetadataChange): void {
   const { before, image } = change
   for (const { name, partitions } of change.topicsCreated) {
     const replicas = partitions[0]?.replicas.length ?? 0
@@ -29,7 +29,7 @@ function say(log: Logger, change: MetadataChange): void {
   }
   for (const topic of change.topicsChanged) {
     const old = before.topicsById.get(topic.id)
-    if (old !== undefined) sayTopic(log, old, topic)
+    if (old !== undefined) logTopicChange(log, old, topic)
   }
   if (change.brokerConfigsChanged) {
     for (const id of new Set([...before.brokerConfigs.keys(), ...image.brokerConfigs.keys()])) {
@@ -38,8 +38,8 @@ function say(log: Logger, change: MetadataChange): void {
       log.info('broker configs were changed', { event: 'config', node: id === '' ? 'all' : id, configs })
     }
   }
-  if (change.brokersChanged) sayMembers(log, change)
-  sayReassignments(log, change)
+  if (change.brokersChanged) logMemberChanges(log, change)
+  logReassignments(log, change)
   if (change.drainingChanged) {
     for (const node of image.draining) {
       if (!before.draining.has(node)) log.info('a node is being drained of its leaderships', { event: 'node', node })
@@ -50,7 +50,7 @@ function say(log: Logger, change: MetadataChange): void {
   }
 }
 
-function sayMembers(log: Logger, { before, image }: MetadataChange): void {
+function logMemberChanges(log: Logger, { before, image }: MetadataChange): void {
   for (const [node, { leaving }] of image.members) {
     const old = before.members.get(node)
     // A founder becomes a member by registering as a broker.
@@ -67,13 +67,13 @@ function sayMembers(log: Logger, { before, image }: MetadataChange): void {
 }
 
 /** Logs only when the first reassignment starts and the last one ends, because a plan may move tens of thousands of partitions. */
-function sayReassignments(log: Logger, { before, image }: MetadataChange): void {
+function logReassignments(log: Logger, { before, image }: MetadataChange): void {
   const [was, is] = [before.reassignments.size > 0, image.reassignments.size > 0]
   if (is && !was) log.info('partitions are being reassigned', { event: 'node' })
   if (was && !is) log.info('all reassignments have ended', { event: 'node' })
 }
 
-function sayTopic(log: Logger, old: TopicImage, topic: TopicImage): void {
+function logTopicChange(log: Logger, old: TopicImage, topic: TopicImage): void {
   const { name, partitions } = topic
   if (partitions.length > old.partitions.length) {
     log.info('partitions were added to a topic', { event: 'topic', topic: name, partitions: partitions.length })

@@ -1,15 +1,15 @@
 // Collects statistics and events from all nodes. Each query has a short timeout, so a dead or slow node causes missing data but no delay.
 
-import type { AnswerOf } from '../api/operation.ts'
+import type { OperationResponse } from '../api/operation.ts'
 import type { watchOperations } from '../api/operations/watch.ts'
 import type { Clock } from '../../env/env.ts'
 import type { EventLog, NodeEvent } from './event-log.ts'
 import type { StatsHistory } from './node-stats.ts'
-import type { Answers, Question } from './watch-rpc.ts'
+import type { WatchResponses, WatchQuery } from './watch-rpc.ts'
 
-export type StatsOfNodes = AnswerOf<(typeof watchOperations)['stats']>['nodes']
-export type HistoryOfNodes = AnswerOf<(typeof watchOperations)['statsHistory']>['nodes']
-export type Events = AnswerOf<(typeof watchOperations)['events']>
+export type StatsOfNodes = OperationResponse<(typeof watchOperations)['stats']>['nodes']
+export type HistoryOfNodes = OperationResponse<(typeof watchOperations)['statsHistory']>['nodes']
+export type Events = OperationResponse<(typeof watchOperations)['events']>
 export type Event = Events['events'][number]
 
 /** Serves this node's own statistics and events. */
@@ -22,8 +22,8 @@ export class NodeWatch {
     this.#events = events
   }
 
-  answer<Q extends Question>(question: Q): Promise<Answers[Q['kind']]>
-  async answer(question: Question): Promise<Answers[Question['kind']]> {
+  answer<Q extends WatchQuery>(question: Q): Promise<WatchResponses[Q['kind']]>
+  async answer(question: WatchQuery): Promise<WatchResponses[WatchQuery['kind']]> {
     switch (question.kind) {
       case 'stats':
         return this.#stats.now()
@@ -41,7 +41,7 @@ export interface ClusterWatchOptions {
   readonly own: NodeWatch
   readonly nodes: () => readonly { readonly nodeId: number; readonly up: boolean }[]
   /** Resolves with undefined if the node does not respond in time. */
-  readonly ask: <Q extends Question>(nodeId: number, question: Q) => Promise<Answers[Q['kind']] | undefined>
+  readonly ask: <Q extends WatchQuery>(nodeId: number, question: Q) => Promise<WatchResponses[Q['kind']] | undefined>
 }
 
 /** How long statistics are cached, so that concurrent callers share one query. */
@@ -90,9 +90,9 @@ export class ClusterWatch {
     return answers.map(([nodeId, stats]) => stats ?? { nodeId, atMs, up: false })
   }
 
-  async #askAll<Q extends Question>(
+  async #askAll<Q extends WatchQuery>(
     questionFor: (nodeId: number) => Q,
-  ): Promise<(readonly [number, Answers[Q['kind']] | undefined])[]> {
+  ): Promise<(readonly [number, WatchResponses[Q['kind']] | undefined])[]> {
     const { nodeId: own, nodes, ask } = this.#options
     return Promise.all(
       nodes().map(async ({ nodeId, up }) => {
@@ -104,17 +104,17 @@ export class ClusterWatch {
   }
 }
 
-interface Told {
+interface SourcedEvent {
   readonly nodeId: number
   readonly event: NodeEvent
 }
 
 /** Merges events by time. Each node's events keep their order, because readers resume by sequence number. */
-function merged(nodes: readonly { readonly nodeId: number; readonly events: readonly NodeEvent[] }[]): Told[] {
+function merged(nodes: readonly { readonly nodeId: number; readonly events: readonly NodeEvent[] }[]): SourcedEvent[] {
   const left = nodes.map(({ nodeId, events }) => ({ nodeId, events, at: 0 }))
-  const all: Told[] = []
+  const all: SourcedEvent[] = []
   for (;;) {
-    let oldest: { readonly told: Told; readonly from: (typeof left)[number] } | undefined
+    let oldest: { readonly told: SourcedEvent; readonly from: (typeof left)[number] } | undefined
     for (const from of left) {
       const event = from.events[from.at]
       if (event === undefined) continue

@@ -35,8 +35,8 @@ const EVENTS_MAX = 1_000
 /** The maximum length of a string field, because stack traces can be long. */
 const TEXT_MAX = 1_000
 /** Within ALIKE_MS, this many lines with the same message are stored separately. Further ones are only counted. */
-const ALIKE_MAX = 3
-const ALIKE_MS = 10_000
+const REPEATS_KEPT_MAX = 3
+const REPEAT_WINDOW_MS = 10_000
 
 interface Alike {
   sinceMs: number
@@ -59,7 +59,7 @@ export class EventLog {
 
   /** Wraps a logger so that its lines are also recorded as events. */
   watch(log: Logger): Logger {
-    return new WatchedLogger(log, {}, (level, message, fields) => this.#take(level, message, fields))
+    return new ObservedLogger(log, {}, (level, message, fields) => this.#take(level, message, fields))
   }
 
   /** Returns the newest `limit` events or, with `after`, the first `limit` after that sequence number. Oldest first. */
@@ -74,8 +74,8 @@ export class EventLog {
   #take(level: NodeEvent['level'], message: string, fields: LogFields): void {
     const nowMs = this.#clock.monotonicMs()
     const alike = this.#alike.get(message)
-    if (alike !== undefined && nowMs - alike.sinceMs < ALIKE_MS) {
-      if (alike.kept >= ALIKE_MAX) return this.#count(alike)
+    if (alike !== undefined && nowMs - alike.sinceMs < REPEAT_WINDOW_MS) {
+      if (alike.kept >= REPEATS_KEPT_MAX) return this.#count(alike)
       alike.kept++
       alike.last = this.#keep(level, message, fields)
       return
@@ -125,7 +125,7 @@ function cut(text: string): string {
 type Take = (level: NodeEvent['level'], message: string, fields: LogFields) => void
 
 /** Forwards to another logger, and also passes each line at `info` or above to a callback. */
-export class WatchedLogger implements Logger {
+export class ObservedLogger implements Logger {
   readonly #log: Logger
   readonly #fields: LogFields
   readonly #take: Take
@@ -156,6 +156,6 @@ export class WatchedLogger implements Logger {
   }
 
   child(fields: LogFields): Logger {
-    return new WatchedLogger(this.#log.child(fields), { ...this.#fields, ...fields }, this.#take)
+    return new ObservedLogger(this.#log.child(fields), { ...this.#fields, ...fields }, this.#take)
   }
 }

@@ -5,14 +5,14 @@ import { test } from 'node:test'
 import { createLogger } from '../../env/node/logger.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { Event } from './cluster-watch.ts'
-import { Feed } from './feed.ts'
+import { ClusterEventStream } from './feed.ts'
 
 const TICK_MS = 1_000
 
 function setUp(cluster: () => string, events: readonly Event[] = []) {
   const timers = new FakeClock()
   let asked = 0
-  const feed = new Feed({
+  const feed = new ClusterEventStream({
     timers,
     log: createLogger({ write: assert.fail }),
     watch: {

@@ -6,7 +6,7 @@ import type { Logger, Timer, Timers } from '../../env/env.ts'
 import { ApiError } from '../errors.ts'
 import type { ClusterWatch, Event } from './cluster-watch.ts'
 
-export interface FeedOptions {
+export interface ClusterEventStreamOptions {
   readonly timers: Timers
   readonly log: Logger
   readonly watch: Pick<ClusterWatch, 'stats' | 'events'>
@@ -20,29 +20,29 @@ type NewFilter = () => (event: Event) => boolean
 const TICK_MS = 1_000
 /** Statistics come with every second tick. */
 const STATS_TICKS = 2
-export const READERS_MAX = 64
+export const EVENT_STREAM_READERS_MAX = 64
 /** The buffer limit per reader: about half a minute of events in a busy cluster. */
 const WAITING_BYTES_MAX = 1024 * 1024
 const EVENTS_MAX = 200
 
-export class Feed {
-  readonly #options: FeedOptions
+export class ClusterEventStream {
+  readonly #options: ClusterEventStreamOptions
   readonly #readers = new Set<Reader>()
   #timer: Timer | undefined
   #ticks = 0
   #cluster = ''
   #seen: ReadonlyMap<number, number> | undefined
 
-  constructor(options: FeedOptions) {
+  constructor(options: ClusterEventStreamOptions) {
     this.#options = options
   }
 
   /** Throws ApiError `TOO_MANY_STREAMS`. The caller counts as a reader once it starts iterating. */
   open(newFilter: NewFilter = () => () => true): AsyncIterable<string> {
-    if (this.#readers.size >= READERS_MAX) {
+    if (this.#readers.size >= EVENT_STREAM_READERS_MAX) {
       throw new ApiError(
         'TOO_MANY_STREAMS',
-        `this node already serves its maximum of ${READERS_MAX} streams; use another node`,
+        `this node already serves its maximum of ${EVENT_STREAM_READERS_MAX} streams; use another node`,
       )
     }
     return { [Symbol.asyncIterator]: () => this.#join(newFilter) }
@@ -68,7 +68,7 @@ export class Feed {
     if (this.#timer === undefined) {
       // Skip past events. Clients fetch those with a separate request.
       this.#run(() => this.#newEvents())
-      this.#later()
+      this.#scheduleTick()
     }
     return reader
   }
@@ -82,11 +82,11 @@ export class Feed {
     this.#cluster = ''
   }
 
-  #later(): void {
+  #scheduleTick(): void {
     this.#timer = this.#options.timers.after(TICK_MS, () => {
       this.#run(async () => {
         await this.#tick()
-        if (this.#timer !== undefined && this.#readers.size > 0) this.#later()
+        if (this.#timer !== undefined && this.#readers.size > 0) this.#scheduleTick()
       })
     })
   }
@@ -103,31 +103,31 @@ export class Feed {
   async #tick(): Promise<void> {
     const { watch, cluster } = this.#options
     const now = await cluster()
-    if (now !== this.#cluster) this.#give(frame('cluster', now))
+    if (now !== this.#cluster) this.#broadcast(frame('cluster', now))
     this.#cluster = now
     const events = (await this.#newEvents()).map((event) => ({ event, text: frame('event', event) }))
     for (const reader of this.#readers) {
       const shows = reader.newFilter()
       for (const { event, text } of events) if (shows(event)) reader.give(text)
     }
-    if (++this.#ticks % STATS_TICKS === 0) this.#give(frame('stats', { nodes: await watch.stats() }))
+    if (++this.#ticks % STATS_TICKS === 0) this.#broadcast(frame('stats', { nodes: await watch.stats() }))
   }
 
   /** The first call only records the position and returns no events. */
   async #newEvents(): Promise<readonly Event[]> {
     const after = this.#seen
     const { events, next } = await this.#options.watch.events(EVENTS_MAX, after ?? new Map())
-    this.#seen = positionsOf(next)
+    this.#seen = parseEventCursor(next)
     return after === undefined ? [] : events
   }
 
-  #give(text: string): void {
+  #broadcast(text: string): void {
     for (const reader of this.#readers) reader.give(text)
   }
 }
 
 /** Parses the `next` cursor of an event list, such as `1:120,2:98`. */
-export function positionsOf(text: string): ReadonlyMap<number, number> {
+export function parseEventCursor(text: string): ReadonlyMap<number, number> {
   const pairs = text === '' ? [] : text.split(',')
   return new Map(pairs.map((one) => one.split(':').map(Number) as [number, number]))
 }

@@ -9,10 +9,10 @@ import { nodeIdsOf } from '../../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../../env/env.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { LogHost } from '../../replicated-log/replicated-log.ts'
-import { logChanges } from './changes.ts'
-import { NodeHappenings } from './node-happenings.ts'
+import { logMetadataChanges } from './changes.ts'
+import { NodeEventLogger } from './node-happenings.ts'
 
-export interface HappeningsOptions {
+export interface ClusterEventLoggerOptions {
   readonly env: Pick<Env, 'timers' | 'log'>
   readonly nodeId: NodeId
   readonly broker: Pick<Broker, 'partitions' | 'cluster'>
@@ -21,7 +21,7 @@ export interface HappeningsOptions {
   readonly metrics: Metrics
 }
 
-const LOOK_MS = 1_000
+const CHECK_INTERVAL_MS = 1_000
 /** The number of partitions to check before yielding to the event loop. */
 const PARTITIONS_PER_TURN = 500
 const NAMED_MAX = 5
@@ -48,27 +48,27 @@ interface Found {
 const NOBODY: readonly NodeId[] = []
 
 /** Logs partition, node and metadata changes until the returned function is called. */
-export function logHappenings(options: HappeningsOptions): () => void {
-  const happenings = new Happenings(options)
-  const changes = logChanges({ ...options, log: options.env.log })
+export function logClusterEvents(options: ClusterEventLoggerOptions): () => void {
+  const happenings = new PartitionEventLogger(options)
+  const changes = logMetadataChanges({ ...options, log: options.env.log })
   return () => {
     happenings.close()
     changes()
   }
 }
 
-class Happenings {
-  readonly #options: HappeningsOptions
+class PartitionEventLogger {
+  readonly #options: ClusterEventLoggerOptions
   #known = new Map<Partition, Known>()
   #timer: Timer | undefined
   #closed = false
-  readonly #node: NodeHappenings
+  readonly #node: NodeEventLogger
 
   /** Polls until `close`. */
-  constructor(options: HappeningsOptions) {
+  constructor(options: ClusterEventLoggerOptions) {
     this.#options = options
-    this.#node = new NodeHappenings({ ...options, log: options.env.log })
-    this.#later()
+    this.#node = new NodeEventLogger({ ...options, log: options.env.log })
+    this.#scheduleCheck()
   }
 
   close(): void {
@@ -76,15 +76,15 @@ class Happenings {
     this.#timer?.cancel()
   }
 
-  #later(): void {
+  #scheduleCheck(): void {
     if (this.#closed) return
-    this.#timer = this.#options.env.timers.after(LOOK_MS, () => {
-      void this.#look().finally(() => this.#later())
+    this.#timer = this.#options.env.timers.after(CHECK_INTERVAL_MS, () => {
+      void this.#checkPartitions().finally(() => this.#scheduleCheck())
     })
   }
 
-  async #look(): Promise<void> {
-    this.#node.look()
+  async #checkPartitions(): Promise<void> {
+    this.#node.check()
     const found: Found = { taken: [], fellOut: new Map(), cameBack: new Map(), leaderless: [], ledAgain: [] }
     const known = new Map<Partition, Known>()
     for (const partition of this.#options.broker.partitions.all()) {
@@ -96,7 +96,7 @@ class Happenings {
       if (this.#closed) return
     }
     this.#known = known
-    this.#say(found)
+    this.#logChanges(found)
   }
 
   #compare(partition: Partition, found: Found): Known {
@@ -141,7 +141,7 @@ class Happenings {
     return topic === undefined || broker.cluster.leadership(topic, index).leaderId >= 0
   }
 
-  #say({ taken, fellOut, cameBack, leaderless, ledAgain }: Found): void {
+  #logChanges({ taken, fellOut, cameBack, leaderless, ledAgain }: Found): void {
     const { log } = this.#options.env
     if (taken.length > 0) {
       log.info('this node became the leader of partitions', { event: 'leader-change', ...some(taken) })

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { createLogger } from '../../env/node/logger.ts'
-import { NodeHappenings } from './node-happenings.ts'
+import { NodeEventLogger } from './node-happenings.ts'
 
 interface State {
   controllerId: NodeId | undefined
@@ -20,7 +20,7 @@ function said(...looks: readonly Partial<State>[]): string[][] {
   const state: State = { controllerId: asNodeId(2), fit: true, storageFull: false, leaves: false }
   const metrics = new Metrics()
   metrics.counters({ name: 'chronik_elections_total', help: 'Elections', labels: ['reason'] })
-  const happenings = new NodeHappenings({
+  const happenings = new NodeEventLogger({
     log: createLogger({ write: (line) => lines.push(line) }),
     nodeId: asNodeId(1),
     controller: state,
@@ -37,7 +37,7 @@ function said(...looks: readonly Partial<State>[]): string[][] {
   })
   return looks.map((change) => {
     Object.assign(state, change)
-    happenings.look()
+    happenings.check()
     return lines.splice(0).map((line) => line.trim().replace(/^\S+ (.*?)( event=.*)?$/, '$1'))
   })
 }

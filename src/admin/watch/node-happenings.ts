@@ -6,7 +6,7 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Logger } from '../../env/env.ts'
 import type { LogHost } from '../../replicated-log/replicated-log.ts'
 
-export interface NodeHappeningsOptions {
+export interface NodeEventLoggerOptions {
   readonly log: Logger
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'controllerId'>
@@ -17,43 +17,43 @@ export interface NodeHappeningsOptions {
 const ELECTION_REASONS = ['start', 'leader-down', 'leader-resigned', 'transfer'] as const
 const ELECTIONS = 'chronik_elections_total'
 
-export class NodeHappenings {
-  readonly #options: NodeHappeningsOptions
+export class NodeEventLogger {
+  readonly #options: NodeEventLoggerOptions
   readonly #elections = new Map<string, number>()
   #isController = false
   /** The number of consecutive checks without a controller. */
-  #looksWithoutController = 0
+  #checksWithoutController = 0
   #stalled = false
 
-  constructor(options: NodeHappeningsOptions) {
+  constructor(options: NodeEventLoggerOptions) {
     this.#options = options
   }
 
   /** Logs what has changed since the previous call. */
-  look(): void {
-    this.#lookAtController()
-    this.#lookAtElections()
-    this.#lookAtDisk()
+  check(): void {
+    this.#checkController()
+    this.#checkElections()
+    this.#checkDisk()
   }
 
-  #lookAtController(): void {
+  #checkController(): void {
     const { log, nodeId, controller } = this.#options
     const { controllerId } = controller
     if (controllerId === nodeId && !this.#isController) {
       log.info('this node became the controller', { event: 'election' })
     }
     this.#isController = controllerId === nodeId
-    if (controllerId !== undefined && this.#looksWithoutController > 1) {
+    if (controllerId !== undefined && this.#checksWithoutController > 1) {
       log.info('there is a controller again', { event: 'election', node: controllerId })
     }
-    this.#looksWithoutController = controllerId === undefined ? this.#looksWithoutController + 1 : 0
+    this.#checksWithoutController = controllerId === undefined ? this.#checksWithoutController + 1 : 0
     // Elections take less than a second.
-    if (this.#looksWithoutController === 2) {
+    if (this.#checksWithoutController === 2) {
       log.warn('no controller is known: a majority of the nodes is down or unreachable', { event: 'election' })
     }
   }
 
-  #lookAtElections(): void {
+  #checkElections(): void {
     const { log, metrics } = this.#options
     for (const reason of ELECTION_REASONS) {
       const count = metrics.sum(ELECTIONS, { reason })
@@ -64,7 +64,7 @@ export class NodeHappenings {
   }
 
   /** Logs stalls only. The storage layer logs a full disk itself. */
-  #lookAtDisk(): void {
+  #checkDisk(): void {
     const { log, nodeId, host } = this.#options
     const stalled = !host.isLeaderEligible(nodeId) && !host.storageFull && !host.leaves
     if (stalled && !this.#stalled) {

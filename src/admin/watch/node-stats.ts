@@ -1,20 +1,20 @@
 // A node's key statistics, read from its metrics: the current values, and a sample every five seconds for the last 15 minutes.
 // Counters are cumulative for the life of the process, so clients compute rates from two samples.
 
-import type { Observations } from '../../base/metrics/histogram.ts'
+import type { HistogramSnapshot } from '../../base/metrics/histogram.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import type { Measured } from '../../env/measured.ts'
-import type { AnswerOf } from '../api/operation.ts'
+import type { OperationResponse } from '../api/operation.ts'
 import type { watchOperations } from '../api/operations/watch.ts'
 
-type Any = AnswerOf<(typeof watchOperations)['stats']>['nodes'][number]
+type Any = OperationResponse<(typeof watchOperations)['stats']>['nodes'][number]
 export type NodeStats = Extract<Any, { readonly up: true }>
 type Times = NodeStats['produceMs']
 
-export const INTERVAL_MS = 5_000
-export const HISTORY_MS = 15 * 60_000
+export const STATS_INTERVAL_MS = 5_000
+export const STATS_HISTORY_MS = 15 * 60_000
 
 export interface DiskSpace {
   readonly free: number
@@ -45,7 +45,7 @@ export class StatsHistory {
   readonly #options: NodeStatsOptions
   readonly #startedMs: number
   readonly #samples: NodeStats[] = []
-  readonly #observed = new Map<string, Observations>()
+  readonly #observed = new Map<string, HistogramSnapshot>()
   #times: TimesOf
   #timer: Timer | undefined
 
@@ -54,7 +54,7 @@ export class StatsHistory {
     this.#options = options
     this.#startedMs = options.clock.monotonicMs()
     this.#times = this.#timesSince()
-    this.#later()
+    this.#scheduleSample()
   }
 
   close(): void {
@@ -63,7 +63,7 @@ export class StatsHistory {
 
   /** Returns the samples of the last `seconds` seconds, oldest first. */
   samples(seconds: number): readonly NodeStats[] {
-    const count = Math.floor((seconds * 1000) / INTERVAL_MS)
+    const count = Math.floor((seconds * 1000) / STATS_INTERVAL_MS)
     return count === 0 ? [] : this.#samples.slice(-count)
   }
 
@@ -108,9 +108,9 @@ export class StatsHistory {
     return sum
   }
 
-  #later(): void {
-    this.#timer = this.#options.timers.after(INTERVAL_MS, () => {
-      this.#later()
+  #scheduleSample(): void {
+    this.#timer = this.#options.timers.after(STATS_INTERVAL_MS, () => {
+      this.#scheduleSample()
       this.#times = this.#timesSince()
       void this.#options.space.refresh().then(() => this.#take())
     })
@@ -118,7 +118,7 @@ export class StatsHistory {
 
   async #take(): Promise<void> {
     this.#samples.push(await this.now())
-    if (this.#samples.length > HISTORY_MS / INTERVAL_MS) this.#samples.shift()
+    if (this.#samples.length > STATS_HISTORY_MS / STATS_INTERVAL_MS) this.#samples.shift()
   }
 
   #timesSince(): TimesOf {

@@ -55,13 +55,13 @@ const question = json.variants({
 
 const ANSWERS = { stats, history: json.array(stats), events: json.array(event) }
 
-export type Question = json.Infer<typeof question>
+export type WatchQuery = json.Infer<typeof question>
 /** The response type for each kind of query. */
-export type Answers = json.ObjectOf<typeof ANSWERS>
+export type WatchResponses = json.ObjectOf<typeof ANSWERS>
 
 export const WATCH_RPC = defineRpc({
   name: 'WATCH',
   since: Level.FIRST,
   request: jsonBody(question),
-  response: jsonBodyFor<Answers[keyof Answers], Question>(({ kind }) => ANSWERS[kind]),
+  response: jsonBodyFor<WatchResponses[keyof WatchResponses], WatchQuery>(({ kind }) => ANSWERS[kind]),
 })

@@ -1,10 +1,10 @@
 // Sets up monitoring on a node: it samples statistics, serves other nodes' queries and queries them. Not used if HTTP is off.
 
-import { statusOf } from '../cluster-status.ts'
+import { computeClusterStatus } from '../cluster-status.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import { ClusterWatch, NodeWatch } from './cluster-watch.ts'
 import type { EventLog } from './event-log.ts'
-import { Feed } from './feed.ts'
+import { ClusterEventStream } from './feed.ts'
 import { StatsHistory } from './node-stats.ts'
 import { WATCH_RPC } from './watch-rpc.ts'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
@@ -13,7 +13,7 @@ import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
 
-export interface WatchingOptions {
+export interface NodeMonitoringOptions {
   readonly env: Env
   readonly nodeId: NodeId
   readonly metrics: Metrics
@@ -26,12 +26,12 @@ export interface WatchingOptions {
 /** Enough for data that is served from memory. A slower node counts as unresponsive. */
 const ANSWER_MS_MAX = 700
 
-export class Watching {
+export class NodeMonitoring {
   readonly watch: ClusterWatch
-  readonly feed: Feed
+  readonly feed: ClusterEventStream
   readonly #ends: readonly (() => void)[]
 
-  constructor(options: WatchingOptions) {
+  constructor(options: NodeMonitoringOptions) {
     const { env, nodeId, dataDir, admin, calls, events, metrics } = options
     const { clock, timers, disk } = env
     const space = new Measured(timers, async () => ({
@@ -49,11 +49,11 @@ export class Watching {
       // The RPC has already validated the response against the query's kind.
       ask: (node, question) => WATCH_RPC.tryCall(calls, asNodeId(node), question, ANSWER_MS_MAX) as Promise<never>,
     })
-    this.feed = new Feed({
+    this.feed = new ClusterEventStream({
       timers,
       log: env.log,
       watch: this.watch,
-      cluster: async () => JSON.stringify(await statusOf(admin, timers)),
+      cluster: async () => JSON.stringify(await computeClusterStatus(admin, timers)),
     })
     this.#ends = [() => this.feed.close(), () => stats.close()]
   }

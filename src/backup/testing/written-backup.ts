@@ -9,7 +9,7 @@ import type { ObjectStore } from '../../objects/object-store.ts'
 import { stampBatch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { ChainWriter, type ChainWriterOptions } from '../chain-writer.ts'
-import { ChunkDraft, type NewStateParts, type TakenPiece } from '../chunk-draft.ts'
+import { ChunkDraft, type ClusterStateUpdate, type FetchedPiece } from '../chunk-draft.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 export const FOLDER = 'backups/test/01767225600000-000000000000/'
@@ -25,7 +25,7 @@ export function openWriter(store: ObjectStore, options: Partial<ChainWriterOptio
 }
 
 /** One record for each offset. */
-export function pieceOf(from: number, to: number, { partition = 0, missed = 0, logStart = 0 } = {}): TakenPiece {
+export function pieceOf(from: number, to: number, { partition = 0, missed = 0, logStart = 0 } = {}): FetchedPiece {
   const records = Array.from({ length: to - from }, (_, i) => ({
     key: null,
     value: new TextEncoder().encode(`record ${from + i}`),
@@ -48,8 +48,8 @@ export function pieceOf(from: number, to: number, { partition = 0, missed = 0, l
 
 export async function writeChunk(
   writer: ChainWriter,
-  pieces: readonly TakenPiece[],
-  { parts = {}, upToMs = 1 }: { readonly parts?: NewStateParts; readonly upToMs?: number } = {},
+  pieces: readonly FetchedPiece[],
+  { parts = {}, upToMs = 1 }: { readonly parts?: ClusterStateUpdate; readonly upToMs?: number } = {},
 ): Promise<void> {
   const draft = new ChunkDraft()
   for (const piece of pieces) draft.take(piece)
@@ -57,7 +57,7 @@ export async function writeChunk(
   await writer.write(draft, { ...state, ...parts }, { upToMs, persist })
 }
 
-function emptyState(): NewStateParts {
+function emptyState(): ClusterStateUpdate {
   return { metadata: encodeMetadataSnapshot(EMPTY_METADATA), offsets: new Uint8Array(0) }
 }
 

@@ -25,7 +25,7 @@ const sizes: readonly (readonly [RegExp, number])[] = [
 ]
 
 /** Returns the amount in the unit of config `name`, or undefined if the text has the wrong kind of unit or is not a whole amount. */
-export function amountIn(name: string, text: string): number | undefined {
+export function parseAmountInConfigUnit(name: string, text: string): number | undefined {
   const plain = text.trim().toLowerCase()
   const match = /^([\d.,_' ]*\d(?:e\d{1,2})?)\s*([a-z]*)$/.exec(plain)
   if (match === null) return undefined

@@ -1,6 +1,6 @@
 // Redacts config values for the audit log.
 
-import { HIDDEN, shownValue } from '../redaction.ts'
+import { REDACTED, redactedConfigValue } from '../redaction.ts'
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { ConfigTable } from './definition.ts'
 import { groupConfigs } from './group-configs.ts'
@@ -11,5 +11,5 @@ const TABLES: readonly ConfigTable[] = [topicConfigs, groupConfigs, allBrokerCon
 /** Hides passwords and unknown configs, which may also be secrets, such as `listener.name.x.ssl.key.password`. */
 export function auditedConfigValue(name: string, value: string): string {
   const definition = TABLES.find((table) => Object.hasOwn(table, name))?.[name]
-  return definition === undefined || definition.type === 'password' ? HIDDEN : shownValue(value)
+  return definition === undefined || definition.type === 'password' ? REDACTED : redactedConfigValue(value)
 }

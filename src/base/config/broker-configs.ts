@@ -16,15 +16,15 @@ import {
   stringConfig,
 } from './definition.ts'
 import { balanceConfigs } from './balance-configs.ts'
-import { encryptionConfigs } from './encryption-configs.ts'
-import { loginConfigs } from './login-configs.ts'
+import { tlsConfigs } from './encryption-configs.ts'
+import { authenticationConfigs } from './login-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
 import { reassignmentConfigs } from './reassignment-configs.ts'
 import { replicaSelectorConfigs } from './replica-selector-configs.ts'
 import { superusersProblem } from './superusers.ts'
-import { tierCopyingConfigs } from './tier-copying-configs.ts'
-import { tierReadingConfigs } from './tier-reading-configs.ts'
+import { tieredUploadConfigs } from './tier-copying-configs.ts'
+import { tieredReadConfigs } from './tier-reading-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
 import { internalTopicConfigs } from './internal-topic-configs.ts'
 import { transactionConfigs } from './transaction-configs.ts'
@@ -70,7 +70,7 @@ export const brokerConfigs = {
       'The security protocol of each listener, as NAME:PROTOCOL. A listener that is not in the map uses the security ' +
       'protocol that it is named after, or PLAINTEXT if its name is not a protocol.',
   }),
-  ...encryptionConfigs,
+  ...tlsConfigs,
   'broker.rack': stringConfig({
     default: '',
     documentation:
@@ -354,12 +354,12 @@ export const brokerConfigs = {
       '`required`, the node refuses unencrypted peer connections. The value `auto` means `preferred` if this node has a ' +
       'TLS listener, and `accepted` otherwise.',
   }),
-  ...loginConfigs,
+  ...authenticationConfigs,
   ...quotaConfigs,
   ...reassignmentConfigs,
   ...objectStoreConfigs,
-  ...tierCopyingConfigs,
-  ...tierReadingConfigs,
+  ...tieredUploadConfigs,
+  ...tieredReadConfigs,
   ...internalTopicConfigs,
   ...transactionConfigs,
   ...consumerGroupConfigs,

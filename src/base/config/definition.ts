@@ -115,7 +115,7 @@ export function enumConfig<const T extends string>(
 }
 
 /** Refuses every value but the default. */
-export function onlyDefault<T extends ConfigValue>(
+export function rejectNonDefault<T extends ConfigValue>(
   defaultValue: NoInfer<T>,
   reason: string,
 ): (value: T) => string | undefined {

@@ -4,11 +4,15 @@
 import { enumConfig, listConfig, passwordConfig, stringConfig } from './definition.ts'
 
 /** The TLS configs whose values are file paths. */
-export const STORE_LOCATIONS = ['ssl.keystore.location', 'chronik.ssl.key.location', 'ssl.truststore.location'] as const
+export const TLS_FILE_CONFIGS = [
+  'ssl.keystore.location',
+  'chronik.ssl.key.location',
+  'ssl.truststore.location',
+] as const
 
 const STORE_TYPES = ['', 'PEM', 'PKCS12', 'JKS'] as const
 
-export const encryptionConfigs = {
+export const tlsConfigs = {
   'ssl.keystore.location': stringConfig({
     default: '',
     importance: 'high',

@@ -13,7 +13,7 @@ import { topicConfigs } from './topic-configs.ts'
 const SOURCE = join(import.meta.dirname, '..', '..')
 
 /** Every value of these configs is satisfied, because they bound how much data may be lost and Chronik loses none. */
-const KEPT_ANYWAY: ReadonlySet<string> = new Set(['flush.messages', 'flush.ms'])
+const ALWAYS_SATISFIED: ReadonlySet<string> = new Set(['flush.messages', 'flush.ms'])
 
 /** Returns the source text of the config module (`tables`) or of all other modules (`others`). */
 function sources(which: 'tables' | 'others'): string {
@@ -49,7 +49,8 @@ test('every config that can be set is read by the node', () => {
   // The tables mention every name, so only a lookup in the effective configs counts as a read there.
   const isRead = (name: string) => others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
   // The defaults and bounds of group configs take effect through the group configs.
-  const unread = (name: string) => !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
+  const unread = (name: string) =>
+    !isRead(name) && !ALWAYS_SATISFIED.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
   const settable = [brokerConfigs, topicConfigs, groupConfigs]
     .flatMap((table) => Object.entries<AnyConfigDefinition>(table))
     .filter(([, definition]) => canBeSet(definition))

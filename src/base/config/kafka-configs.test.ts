@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
-import { findKafkaOnly, kafkaOnlyConfigs } from './kafka-configs.ts'
+import { findKafkaOnlyConfig, kafkaOnlyConfigs } from './kafka-configs.ts'
 import { parseConfig } from './parse.ts'
 import { topicConfigs } from './topic-configs.ts'
 
@@ -52,17 +52,17 @@ test('every Kafka broker config is either supported or listed with the reason wh
   assert.ok(broker.length > 300)
   for (const { name } of broker) {
     const known = Object.hasOwn(allBrokerConfigs, name)
-    assert.notEqual(known, findKafkaOnly(name) !== undefined, name)
+    assert.notEqual(known, findKafkaOnlyConfig(name) !== undefined, name)
   }
   const names = broker.map(({ name }) => name)
   for (const one of kafkaOnlyConfigs.flatMap((group) => group.names)) {
     const isMeant = (name: string) => name === one || (one.endsWith('.') && name.startsWith(one))
     assert.ok(names.some(isMeant), `Kafka has no ${one}`)
   }
-  assert.equal(findKafkaOnly('nonsense'), undefined)
-  assert.equal(findKafkaOnly('listener.name.x.ssl.keystore.type'), undefined)
-  assert.match(findKafkaOnly('listener.name.x.ssl.protocol')?.why ?? '', /Java's TLS/)
-  assert.match(findKafkaOnly('zookeeper.connect')?.why ?? '', /in version 4/)
+  assert.equal(findKafkaOnlyConfig('nonsense'), undefined)
+  assert.equal(findKafkaOnlyConfig('listener.name.x.ssl.keystore.type'), undefined)
+  assert.match(findKafkaOnlyConfig('listener.name.x.ssl.protocol')?.why ?? '', /Java's TLS/)
+  assert.match(findKafkaOnlyConfig('zookeeper.connect')?.why ?? '', /in version 4/)
 })
 
 test("bounds and dynamic modes match Kafka's, unless the decision record lists the config", () => {

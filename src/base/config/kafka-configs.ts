@@ -1,10 +1,10 @@
 // The Kafka broker configs that Chronik does not have, each with the reason that a user who sets it is shown, for example when
 // reusing a Kafka properties file. A test compares the names with Kafka's.
 
-import { kafkaOnlySecurity } from './kafka-security-configs.ts'
-import { startConfigDefinition } from './listener-configs.ts'
+import { kafkaOnlySecurityConfigs } from './kafka-security-configs.ts'
+import { staticConfigDefinition } from './listener-configs.ts'
 
-export interface KafkaOnly {
+export interface KafkaOnlyConfig {
   /** A name that ends with a dot matches every config with that prefix. */
   readonly names: readonly string[]
   /** The reason, printed after the config name and a colon. */
@@ -20,7 +20,7 @@ export interface KafkaOnly {
 
 const NO_POLICIES = 'Java classes cannot be loaded, so this policy would not be enforced'
 
-const kafkaOnly: readonly KafkaOnly[] = [
+const kafkaOnly: readonly KafkaOnlyConfig[] = [
   {
     names: ['create.topic.policy.class.name', 'alter.config.policy.class.name', 'client.quota.callback.class'],
     why: NO_POLICIES,
@@ -133,7 +133,7 @@ const kafkaOnly: readonly KafkaOnly[] = [
     names: ['kafka.metrics.', 'metric.reporters', 'metrics.', 'telemetry.max.bytes'],
     why: 'metrics are served at /metrics, in the Prometheus format',
   },
-  ...kafkaOnlySecurity,
+  ...kafkaOnlySecurityConfigs,
   { names: ['alter.log.dirs.replication.quota.', 'replication.quota.'], why: 'replication quotas are not supported' },
   {
     names: ['add.partitions.to.txn.retry.backoff.ms', 'add.partitions.to.txn.retry.backoff.max.ms'],
@@ -183,7 +183,7 @@ const kafkaOnly: readonly KafkaOnly[] = [
 ]
 
 /** Configs that are not in Kafka's list of broker configs but still appear in tools and in the files of older versions. */
-const unlisted: readonly KafkaOnly[] = [
+const unlisted: readonly KafkaOnlyConfig[] = [
   {
     names: ['replica.alter.log.dirs.io.max.bytes.per.second'],
     why: 'a node has one data directory, so replicas never move between directories',
@@ -212,12 +212,12 @@ const unlisted: readonly KafkaOnly[] = [
 const PER_LISTENER = /^listener\.name\.[^.]+\.(?:(?:gssapi|oauthbearer|plain|scram-sha-256|scram-sha-512)\.)?(.+)$/
 
 /** Returns undefined if Kafka has no such broker config, or if Chronik supports it. */
-export function findKafkaOnly(name: string): KafkaOnly | undefined {
-  if (startConfigDefinition(name) !== undefined) return undefined
+export function findKafkaOnlyConfig(name: string): KafkaOnlyConfig | undefined {
+  if (staticConfigDefinition(name) !== undefined) return undefined
   // A per-listener config is unsupported for the same reason as its broker-wide form.
   const ofListener = PER_LISTENER.exec(name)?.[1]
   if (ofListener !== undefined) {
-    if (startConfigDefinition(ofListener) === undefined) return findKafkaOnly(ofListener)
+    if (staticConfigDefinition(ofListener) === undefined) return findKafkaOnlyConfig(ofListener)
     return { names: [name], why: `set ${ofListener} for the whole node; it cannot be set per listener`, only: '' }
   }
   const isMeant = (one: string): boolean => one === name || (one.endsWith('.') && name.startsWith(one))
@@ -226,4 +226,4 @@ export function findKafkaOnly(name: string): KafkaOnly | undefined {
 }
 
 /** The Kafka 4 broker configs that Chronik does not have, for the generated documentation. */
-export const kafkaOnlyConfigs: readonly KafkaOnly[] = kafkaOnly
+export const kafkaOnlyConfigs: readonly KafkaOnlyConfig[] = kafkaOnly

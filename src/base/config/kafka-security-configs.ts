@@ -2,7 +2,7 @@
 // reject: it either configures the broker as a client or describes what Chronik does anyway. Any other value fails startup.
 
 import { parseJaas } from './jaas.ts'
-import type { KafkaOnly } from './kafka-configs.ts'
+import type { KafkaOnlyConfig } from './kafka-configs.ts'
 
 const SECURITY = 'org.apache.kafka.common.security'
 const NO_CLASSES = 'Java classes cannot be loaded'
@@ -26,7 +26,7 @@ function isClientOnlyJaas(text: string): boolean {
   return [...entry.options.keys()].every((option) => harmless.test(option))
 }
 
-export const kafkaOnlySecurity: readonly KafkaOnly[] = [
+export const kafkaOnlySecurityConfigs: readonly KafkaOnlyConfig[] = [
   {
     names: ['ssl.cipher.suites'],
     why: 'the cipher suites are the defaults of Node.js; restrict them with NODE_OPTIONS=--tls-cipher-list=…',
@@ -118,7 +118,7 @@ export const kafkaOnlySecurity: readonly KafkaOnly[] = [
 ]
 
 /** Whether an unknown config name, such as a plugin's, is probably security-related. */
-export const soundsLikeSecurity = (name: string): boolean =>
+export const looksLikeSecurityConfig = (name: string): boolean =>
   /(?:^|[._-])(?:ssl|tls|sasl|jaas|security|o?auth\w*|acls?|principal|super|ldap|rbac|kerberos|delegation)(?:[._-]|$)/i.test(
     name,
   ) || /^listener\.name\./i.test(name)

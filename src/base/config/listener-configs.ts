@@ -4,13 +4,13 @@
 import { assert } from '../assert.ts'
 import { allBrokerConfigs, type BrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable, ConfigValue } from './definition.ts'
-import { encryptionConfigs } from './encryption-configs.ts'
-import { JWKS_ACCESS, JWKS_URL, SASL_MECHANISMS, saslConfigs } from './login-configs.ts'
+import { tlsConfigs } from './encryption-configs.ts'
+import { JWKS_ACCESS_CONFIGS, JWKS_URL_CONFIG, SASL_MECHANISMS, saslConfigs } from './login-configs.ts'
 import { parseConfig } from './parse.ts'
 import type { ConfigTexts } from './resolve.ts'
 
 const PREFIX = 'listener.name.'
-const ofListeners: ConfigTable = { ...encryptionConfigs, ...saslConfigs }
+const perListenerConfigs: ConfigTable = { ...tlsConfigs, ...saslConfigs }
 const PER_LISTENER = new RegExp(
   `^listener\\.name\\.([^.]+)\\.(?:(${SASL_MECHANISMS.join('|').toLowerCase()})\\.)?(.+)$`,
 )
@@ -23,9 +23,9 @@ export interface ListenerConfigName {
 }
 
 /** Splits a per-listener config name into its parts. Returns undefined for any other name. */
-export function listenerConfigName(name: string): ListenerConfigName | undefined {
+export function parseListenerConfigName(name: string): ListenerConfigName | undefined {
   const [, listener = '', mechanism, config = ''] = PER_LISTENER.exec(name) ?? []
-  if (!Object.hasOwn(ofListeners, config)) return undefined
+  if (!Object.hasOwn(perListenerConfigs, config)) return undefined
   if (mechanism === undefined) return { listener, config }
   const applies =
     config === 'connections.max.reauth.ms' || (mechanism === 'oauthbearer' && config.includes('sasl.oauthbearer.'))
@@ -33,8 +33,8 @@ export function listenerConfigName(name: string): ListenerConfigName | undefined
 }
 
 /** Looks up the definition of a static broker config, including its per-listener forms. */
-export function startConfigDefinition(name: string): AnyConfigDefinition | undefined {
-  const config = listenerConfigName(name)?.config ?? name
+export function staticConfigDefinition(name: string): AnyConfigDefinition | undefined {
+  const config = parseListenerConfigName(name)?.config ?? name
   return Object.hasOwn(allBrokerConfigs, config) ? allBrokerConfigs[config] : undefined
 }
 
@@ -80,8 +80,8 @@ function overridesOf(texts: ConfigTexts, listener: string, mechanism?: string): 
     overrides[config] = parsed.value
   }
   // The bearer token for one identity provider must not be sent to another.
-  const hasOwnUrl = Object.hasOwn(overrides, JWKS_URL)
-  const tokenFile = JWKS_ACCESS.tokenFile
+  const hasOwnUrl = Object.hasOwn(overrides, JWKS_URL_CONFIG)
+  const tokenFile = JWKS_ACCESS_CONFIGS.tokenFile
   if (hasOwnUrl && ownListenerConfigText(texts, listener, tokenFile) === undefined) {
     overrides[tokenFile] ??= ''
   }

@@ -12,15 +12,15 @@ function keysUrlProblem(url: string): string | undefined {
     : { protocol: '', hostname: '', username: '', password: '' }
   if (protocol !== 'https:' && protocol !== 'http:') return 'give https://host/path or file:///path'
   if (username !== '' || password !== '')
-    return `leave out the user and the password; for a bearer token, set ${JWKS_ACCESS.tokenFile}`
+    return `leave out the user and the password; for a bearer token, set ${JWKS_ACCESS_CONFIGS.tokenFile}`
   const isSafe = protocol === 'https:' || isLoopback(hostname.replace(/^\[(.*)\]$/, '$1'))
   return isSafe ? undefined : 'use https: over http, an attacker on the network could substitute the keys'
 }
 
 export const SASL_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 
-export const JWKS_URL = 'sasl.oauthbearer.jwks.endpoint.url'
-export const JWKS_ACCESS = {
+export const JWKS_URL_CONFIG = 'sasl.oauthbearer.jwks.endpoint.url'
+export const JWKS_ACCESS_CONFIGS = {
   tokenFile: 'chronik.sasl.oauthbearer.jwks.endpoint.token.file',
   caFile: 'chronik.sasl.oauthbearer.jwks.endpoint.ca.file',
 } as const
@@ -52,7 +52,7 @@ export const saslConfigs = {
       'The lifetime of a SASL session. A client that has not re-authenticated by the end of its session is disconnected at ' +
       'its next request (KIP-368). With 0, a SASL session is limited only by the expiry of its token, if it has one.',
   }),
-  [JWKS_URL]: stringConfig({
+  [JWKS_URL_CONFIG]: stringConfig({
     default: '',
     documentation:
       "The identity provider's JSON Web Key Set (JWKS): an https URL, or a file as file:///path, which is read again when " +
@@ -60,13 +60,13 @@ export const saslConfigs = {
       'changed the response could authenticate as anybody.',
     refuse: (url) => (url === '' ? undefined : keysUrlProblem(url)),
   }),
-  [JWKS_ACCESS.tokenFile]: stringConfig({
+  [JWKS_ACCESS_CONFIGS.tokenFile]: stringConfig({
     default: '',
     documentation:
       'A file with a bearer token for the JWKS endpoint, such as the token of a Kubernetes service account. The token file ' +
       'is read for each JWKS request. A listener with its own JWKS URL does not inherit the token file.',
   }),
-  [JWKS_ACCESS.caFile]: stringConfig({
+  [JWKS_ACCESS_CONFIGS.caFile]: stringConfig({
     default: '',
     documentation:
       'A PEM file with the CAs to trust for the JWKS endpoint, read for each request. If no CA file is set, the well-known ' +
@@ -115,7 +115,7 @@ export const saslConfigs = {
   }),
 }
 
-export const loginConfigs = {
+export const authenticationConfigs = {
   ...saslConfigs,
   'delegation.token.secret.key': passwordConfig({
     documentation:

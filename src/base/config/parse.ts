@@ -1,8 +1,8 @@
 // Parses the text of a config into its value, or into an error message.
 
 import { unreachable } from '../assert.ts'
-import { HIDDEN, shownValue } from '../redaction.ts'
-import { amountIn } from './amount.ts'
+import { REDACTED, redactedConfigValue } from '../redaction.ts'
+import { parseAmountInConfigUnit } from './amount.ts'
 import { type AnyConfigDefinition, type ConfigValue, LONG_MAX } from './definition.ts'
 
 export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string }
@@ -18,9 +18,9 @@ export function parseConfig(
   options: { readonly honoured: boolean } = { honoured: true },
 ): Parsed<ConfigValue> {
   const parsed = parseValue(definition, text.trim())
-  const shown = (): string => (definition.type === 'password' ? HIDDEN : shownValue(text))
-  if (!parsed.ok) return invalid(name, shown(), parsed.message ?? wholeNumber(name, definition, text))
-  const outside = outsideOf(definition, parsed.value)
+  const shown = (): string => (definition.type === 'password' ? REDACTED : redactedConfigValue(text))
+  if (!parsed.ok) return invalid(name, shown(), parsed.message ?? wholeNumberHint(name, definition, text))
+  const outside = rangeProblem(definition, parsed.value)
   if (outside !== undefined) return invalid(name, shown(), outside)
   if (options.honoured) {
     const refused = definition.refuse(parsed.value)
@@ -31,8 +31,8 @@ export function parseConfig(
   return parsed
 }
 
-function wholeNumber(name: string, { defaultText }: AnyConfigDefinition, text: string): string {
-  const meant = amountIn(name, text)
+function wholeNumberHint(name: string, { defaultText }: AnyConfigDefinition, text: string): string {
+  const meant = parseAmountInConfigUnit(name, text)
   return `Expected a whole number${meant === undefined ? `, such as ${defaultText}` : `; write ${meant}`}`
 }
 
@@ -87,7 +87,7 @@ function parseDouble(text: string): Parsed<number> {
   return Number.isFinite(value) ? { ok: true, value } : { ok: false, message: 'Not a number' }
 }
 
-function outsideOf(definition: AnyConfigDefinition, value: ConfigValue): string | undefined {
+function rangeProblem(definition: AnyConfigDefinition, value: ConfigValue): string | undefined {
   const { min, max, values } = definition
   if (typeof value === 'number') {
     if (min !== undefined && value < min) return `Value must be at least ${min}`

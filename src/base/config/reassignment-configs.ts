@@ -34,7 +34,7 @@ export const reassignmentConfigs = {
   }),
 }
 
-export const throttledReplicas = (side: Side): ConfigDefinition<readonly string[]> =>
+export const throttledReplicasConfig = (side: Side): ConfigDefinition<readonly string[]> =>
   listConfig({
     default: [],
     documentation:

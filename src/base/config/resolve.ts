@@ -6,7 +6,7 @@ import { allBrokerConfigs, type BrokerConfigs, brokerConfigs } from './broker-co
 import type { AnyConfigDefinition, ConfigSynonym, ConfigTable, ConfigValue } from './definition.ts'
 import { type GroupConfigs, groupConfigs } from './group-configs.ts'
 import { GROUP_CONFIG_BOUNDS } from './group-default-configs.ts'
-import { listenerConfigName, startConfigDefinition } from './listener-configs.ts'
+import { parseListenerConfigName, staticConfigDefinition } from './listener-configs.ts'
 import { parseConfig } from './parse.ts'
 import { type TopicConfigs, topicConfigs } from './topic-configs.ts'
 
@@ -125,7 +125,7 @@ export function describeTopicConfigs(layers: ConfigLayers, names?: readonly stri
 export function describeBrokerConfigs(layers: ConfigLayers, names?: readonly string[]): DescribedConfig[] {
   const table: Record<string, AnyConfigDefinition> = { ...allBrokerConfigs }
   for (const name of layers.staticBroker.keys()) {
-    const definition = listenerConfigName(name) && startConfigDefinition(name)
+    const definition = parseListenerConfigName(name) && staticConfigDefinition(name)
     if (definition !== undefined) table[name] = { ...definition, dynamic: 'read-only' }
   }
   return selected(table, names).map(([name, definition]) => {

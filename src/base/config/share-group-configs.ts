@@ -1,6 +1,6 @@
 // The broker configs of share group membership (KIP-932), of dead-letter topics (KIP-1191) and of group configs.
 
-import { booleanConfig, intConfig, listConfig, onlyDefault, stringConfig } from './definition.ts'
+import { booleanConfig, intConfig, listConfig, rejectNonDefault, stringConfig } from './definition.ts'
 import { groupDefaultConfigs } from './group-default-configs.ts'
 
 export const shareGroupConfigs = {
@@ -19,7 +19,7 @@ export const shareGroupConfigs = {
   'group.share.assignors': listConfig({
     default: ['simple'],
     documentation: 'The assignor of share groups.',
-    refuse: onlyDefault<readonly string[]>(['simple'], 'Java classes cannot be loaded'),
+    refuse: rejectNonDefault<readonly string[]>(['simple'], 'Java classes cannot be loaded'),
   }),
   'errors.deadletterqueue.auto.create.topics.enable': booleanConfig({
     default: false,

@@ -5,13 +5,13 @@ export function principalProblem(principal: string): string | undefined {
 }
 
 /** Splits the value of `super.users` into principals. */
-export const superusersIn = (text: string): readonly string[] =>
+export const parseSuperusers = (text: string): readonly string[] =>
   text
     .split(';')
     .map((one) => one.trim())
     .filter((one) => one !== '')
 
 export function superusersProblem(text: string): string | undefined {
-  const wrong = superusersIn(text).find((one) => principalProblem(one) !== undefined)
+  const wrong = parseSuperusers(text).find((one) => principalProblem(one) !== undefined)
   return wrong === undefined ? undefined : principalProblem(wrong)
 }

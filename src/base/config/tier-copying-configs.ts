@@ -2,7 +2,7 @@
 
 import { LONG_MAX, longConfig } from './definition.ts'
 
-export const tierCopyingConfigs = {
+export const tieredUploadConfigs = {
   'remote.log.manager.copy.max.bytes.per.second': longConfig({
     default: LONG_MAX,
     min: 1,

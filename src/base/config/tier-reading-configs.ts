@@ -4,7 +4,7 @@ import { intConfig, longConfig } from './definition.ts'
 
 const MIB = 1024 * 1024
 
-export const tierReadingConfigs = {
+export const tieredReadConfigs = {
   'remote.fetch.max.wait.ms': intConfig({
     default: 500,
     min: 1,

@@ -17,13 +17,13 @@ export const TIERING_CONFIGS: ReadonlySet<string> = new Set([
  */
 export function localRetentionOf(config: Retention): { readonly ms: number; readonly bytes: number } {
   return {
-    ms: smaller(config['local.retention.ms'], config['retention.ms']),
-    bytes: smaller(config['local.retention.bytes'], config['retention.bytes']),
+    ms: capLocalRetention(config['local.retention.ms'], config['retention.ms']),
+    bytes: capLocalRetention(config['local.retention.bytes'], config['retention.bytes']),
   }
 }
 
 /** Caps the local retention at the total retention. A local value of -2 means the same as the total. */
-function smaller(local: number, total: number): number {
+function capLocalRetention(local: number, total: number): number {
   if (local < 0) return local === -2 ? total : Math.max(total, -1)
   return total < 0 ? local : Math.min(local, total)
 }
@@ -32,14 +32,14 @@ function smaller(local: number, total: number): number {
  * Removes `compact` from the cleanup policy of a tiered topic. The broker default can change to compaction after a topic was tiered,
  * and segments in tiered storage cannot be compacted.
  */
-export function neverBoth(config: TopicConfigs): TopicConfigs {
+export function withoutCompactionIfTiered(config: TopicConfigs): TopicConfigs {
   const policy = config['cleanup.policy']
   if (!config['remote.storage.enable'] || !policy.includes('compact')) return config
   return { ...config, 'cleanup.policy': policy.filter((one) => one !== 'compact') }
 }
 
 /** Returns an error message if a topic with these effective configs cannot be tiered. */
-export function tieredProblem(config: TopicConfigs): string | undefined {
+export function enableTieringProblem(config: TopicConfigs): string | undefined {
   if (config['cleanup.policy'].includes('compact')) {
     return 'remote.storage.enable: compacted topics cannot be tiered, so cleanup.policy must be delete or empty'
   }
@@ -61,7 +61,7 @@ function localProblem(config: TopicConfigs, unit: 'ms' | 'bytes'): string | unde
 }
 
 /** Returns an error message if tiered storage cannot be disabled with these configs. */
-export function untieredProblem(config: TopicConfigs): string | undefined {
+export function disableTieringProblem(config: TopicConfigs): string | undefined {
   if (config['remote.log.delete.on.disable']) return undefined
   return (
     'remote.storage.enable=false deletes the tiered records, and needs remote.log.delete.on.disable=true to confirm; ' +

@@ -10,10 +10,10 @@ import {
   listConfig,
   LONG_MAX,
   longConfig,
-  onlyDefault,
+  rejectNonDefault,
   stringConfig,
 } from './definition.ts'
-import { throttledReplicas } from './reassignment-configs.ts'
+import { throttledReplicasConfig } from './reassignment-configs.ts'
 import { schemaValidationConfigs } from './schema-registry-configs.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
@@ -56,7 +56,7 @@ export const topicConfigs = {
     max: 17,
     synonyms: ['compression.lz4.level'],
     documentation: 'The compression level when the broker compresses with lz4.',
-    refuse: onlyDefault(9, ONE_LZ4_LEVEL),
+    refuse: rejectNonDefault(9, ONE_LZ4_LEVEL),
   }),
   'compression.zstd.level': intConfig({
     default: 3,
@@ -100,14 +100,14 @@ export const topicConfigs = {
     documentation:
       'The maximum time between fsyncs. Chronik satisfies any flush interval, because it fsyncs every record before acknowledging it.',
   }),
-  'follower.replication.throttled.replicas': throttledReplicas('follower'),
+  'follower.replication.throttled.replicas': throttledReplicasConfig('follower'),
   'index.interval.bytes': intConfig({
     default: 4096,
     min: 0,
     synonyms: ['log.index.interval.bytes'],
     documentation: 'The number of segment bytes between two entries of the offset index.',
   }),
-  'leader.replication.throttled.replicas': throttledReplicas('leader'),
+  'leader.replication.throttled.replicas': throttledReplicasConfig('leader'),
   'local.retention.bytes': longConfig({
     default: -2,
     min: -2,
@@ -134,7 +134,7 @@ export const topicConfigs = {
     max: DECOMPRESSED_BYTES_MAX,
     synonyms: ['max.decompressed.message.bytes'],
     documentation: 'The maximum size of a record after decompression.',
-    refuse: onlyDefault(DECOMPRESSED_BYTES_MAX, 'the size of a decompressed batch has a fixed limit'),
+    refuse: rejectNonDefault(DECOMPRESSED_BYTES_MAX, 'the size of a decompressed batch has a fixed limit'),
   }),
   'max.message.bytes': intConfig({
     default: 1_048_588,
@@ -188,21 +188,21 @@ export const topicConfigs = {
     default: false,
     synonyms: ['log.preallocate'],
     documentation: 'Whether the file of a new segment is preallocated.',
-    refuse: onlyDefault(false, 'only the journal is preallocated, not segments'),
+    refuse: rejectNonDefault(false, 'only the journal is preallocated, not segments'),
   }),
   'remote.copy.lag.bytes': longConfig({
     default: -1,
     min: -1,
     synonyms: ['log.remote.copy.lag.bytes'],
     documentation: 'How many newer bytes a partition must have before a segment is uploaded.',
-    refuse: onlyDefault(-1, NO_UPLOAD_LAG),
+    refuse: rejectNonDefault(-1, NO_UPLOAD_LAG),
   }),
   'remote.copy.lag.ms': longConfig({
     default: 0,
     min: -1,
     synonyms: ['log.remote.copy.lag.ms'],
     documentation: 'How old a segment must be before it is uploaded.',
-    refuse: onlyDefault(0, NO_UPLOAD_LAG),
+    refuse: rejectNonDefault(0, NO_UPLOAD_LAG),
   }),
   'remote.log.copy.disable': booleanConfig({
     default: false,
@@ -249,14 +249,14 @@ export const topicConfigs = {
     min: 4,
     synonyms: ['log.index.size.max.bytes'],
     documentation: "The maximum size of a segment's index.",
-    refuse: onlyDefault(10_485_760, 'indexes grow with their segment and have no separate limit'),
+    refuse: rejectNonDefault(10_485_760, 'indexes grow with their segment and have no separate limit'),
   }),
   'segment.jitter.ms': longConfig({
     default: 0,
     min: 0,
     synonyms: ['log.roll.jitter.ms', { name: 'log.roll.jitter.hours', scale: HOURS }],
     documentation: 'The maximum random time subtracted from segment.ms, so that segments do not all roll at once.',
-    refuse: onlyDefault(0, 'rolling a segment causes no burst of work, so jitter is not needed'),
+    refuse: rejectNonDefault(0, 'rolling a segment causes no burst of work, so jitter is not needed'),
   }),
   'segment.ms': longConfig({
     default: 7 * DAY_MS,
@@ -269,7 +269,7 @@ export const topicConfigs = {
     default: false,
     synonyms: ['unclean.leader.election.enable'],
     documentation: 'Whether a replica that lacks acknowledged records may be elected leader.',
-    refuse: onlyDefault(false, 'an unclean election could lose acknowledged records'),
+    refuse: rejectNonDefault(false, 'an unclean election could lose acknowledged records'),
   }),
   ...schemaValidationConfigs,
   'chronik.restored.from': stringConfig({
@@ -291,7 +291,7 @@ export const topicConfigs = {
     documentation:
       'What acks=1 waits for: an fsync on a majority of the replicas. Acknowledging a write after only the leader has ' +
       'stored it is not supported yet.',
-    refuse: onlyDefault('majority', 'acks=1 always waits for a majority in this version'),
+    refuse: rejectNonDefault('majority', 'acks=1 always waits for a majority in this version'),
   }),
 }
 
@@ -305,6 +305,6 @@ export const isRestoring = (config: Pick<TopicConfigs, 'chronik.restoring'>): bo
  * The minimum ISR size for acks=all. As in Kafka, it is capped at the replication factor, so a single-replica topic accepts writes
  * even if its configs were written for three replicas.
  */
-export function minInSyncOf(config: Pick<TopicConfigs, 'min.insync.replicas'>, replicas: number): number {
+export function effectiveMinIsr(config: Pick<TopicConfigs, 'min.insync.replicas'>, replicas: number): number {
   return Math.min(config['min.insync.replicas'], replicas)
 }

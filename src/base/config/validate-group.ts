@@ -4,7 +4,7 @@ import type { BrokerConfigs } from './broker-configs.ts'
 import { type GroupConfigName, groupConfigs } from './group-configs.ts'
 import { GROUP_CONFIG_BOUNDS } from './group-default-configs.ts'
 import { parseConfig } from './parse.ts'
-import { definitionOf } from './validate.ts'
+import { configDefinitionOf } from './validate.ts'
 
 /** Longer than any valid value: a topic name has at most 249 characters. */
 const VALUE_LENGTH_MAX = 255
@@ -42,7 +42,7 @@ export function validateGroupConfigs(
 }
 
 function valueProblem(name: string, text: string, broker: BrokerConfigs): string | undefined {
-  const definition = definitionOf(groupConfigs, name)
+  const definition = configDefinitionOf(groupConfigs, name)
   if (definition === undefined) return unknownName(name)
   if (text.length > VALUE_LENGTH_MAX) {
     return `The value of ${name} is longer than ${VALUE_LENGTH_MAX} characters`

@@ -3,8 +3,8 @@
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
 import { groupDefaultConfigs, type GroupDefaultName, groupDefaultsProblem } from './group-default-configs.ts'
-import { findKafkaOnly } from './kafka-configs.ts'
-import { startConfigDefinition } from './listener-configs.ts'
+import { findKafkaOnlyConfig } from './kafka-configs.ts'
+import { staticConfigDefinition } from './listener-configs.ts'
 import { objectStoreProblem } from './object-store-configs.ts'
 import { compareLongs, parseConfig } from './parse.ts'
 import { topicConfigs } from './topic-configs.ts'
@@ -15,14 +15,17 @@ export function validateTopicConfigs(
   options?: { readonly honoured: boolean },
 ): string | undefined {
   const all = [...texts]
-  return validate((name) => definitionOf(topicConfigs, name), 'topic', all, options) ?? lagProblem(new Map(all))
+  return (
+    validate((name) => configDefinitionOf(topicConfigs, name), 'topic', all, options) ??
+    compactionLagProblem(new Map(all))
+  )
 }
 
 /**
  * Checks that the minimum compaction lag does not exceed the maximum, as Kafka's LogConfig does. `texts` are all of the topic's
  * overrides.
  */
-export function lagProblem(texts: ReadonlyMap<string, string | null>): string | undefined {
+export function compactionLagProblem(texts: ReadonlyMap<string, string | null>): string | undefined {
   const value = (name: 'min.compaction.lag.ms' | 'max.compaction.lag.ms'): string =>
     texts.get(name) ?? topicConfigs[name].defaultText
   const [min, max] = [value('min.compaction.lag.ms'), value('max.compaction.lag.ms')]
@@ -41,7 +44,7 @@ export function validateBrokerConfigs(
   const all = [...texts]
   const given = new Map(all)
   return (
-    validate(startConfigDefinition, 'broker', all) ??
+    validate(staticConfigDefinition, 'broker', all) ??
     objectStoreProblem(given) ??
     groupDefaultsProblem((name) => Number(given.get(name) ?? inherited?.[name] ?? groupDefaultConfigs[name].default))
   )
@@ -49,8 +52,8 @@ export function validateBrokerConfigs(
 
 /** Returns an error message if the config cannot be updated dynamically. `forAll` is true for a cluster-wide update. */
 export function refuseDynamicBrokerConfig(name: string, forAll: boolean): string | undefined {
-  const definition = definitionOf(allBrokerConfigs, name)
-  if (definition === undefined && startConfigDefinition(name) === undefined) {
+  const definition = configDefinitionOf(allBrokerConfigs, name)
+  if (definition === undefined && staticConfigDefinition(name) === undefined) {
     return unknownName('broker', name)
   }
   // Per-listener configs have no definition of their own.
@@ -64,7 +67,7 @@ export function refuseDynamicBrokerConfig(name: string, forAll: boolean): string
 }
 
 /** Looks up a config definition, ignoring properties inherited from the object prototype. */
-export function definitionOf(table: ConfigTable, name: string): AnyConfigDefinition | undefined {
+export function configDefinitionOf(table: ConfigTable, name: string): AnyConfigDefinition | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined
 }
 
@@ -85,7 +88,7 @@ function validate(
 }
 
 function unknownName(kind: string, name: string): string {
-  const absent = kind === 'broker' ? findKafkaOnly(name) : undefined
+  const absent = kind === 'broker' ? findKafkaOnlyConfig(name) : undefined
   if (absent === undefined) return `Unknown ${kind} config name: ${name}`
   return `Configuration ${name} is not supported: ${absent.why}`
 }

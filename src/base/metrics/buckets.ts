@@ -3,7 +3,7 @@
 
 import { assert } from '../assert.ts'
 
-export interface Buckets {
+export interface HistogramBuckets {
   /** The upper bounds, ascending. Larger values go to an overflow bucket. */
   readonly bounds: Float64Array
   /** The indices of the bounds that are exposed to Prometheus. */
@@ -15,7 +15,7 @@ const STEPS = [1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8]
 const SHOWN_STEPS: ReadonlySet<number> = new Set([1, 2.5, 5])
 
 /** Builds buckets from 10^from to 10^to. */
-function decades({ from, to }: { readonly from: number; readonly to: number }): Buckets {
+function decades({ from, to }: { readonly from: number; readonly to: number }): HistogramBuckets {
   const bounds: number[] = []
   const shown: number[] = []
   for (let exponent = from; exponent < to; exponent++) {
@@ -31,18 +31,18 @@ function decades({ from, to }: { readonly from: number; readonly to: number }): 
 }
 
 /** Builds buckets at the powers of two from 2^from to 2^to. Every second bound is exposed to Prometheus. */
-function powersOfTwo({ from, to }: { readonly from: number; readonly to: number }): Buckets {
+function powersOfTwo({ from, to }: { readonly from: number; readonly to: number }): HistogramBuckets {
   const bounds = Float64Array.from({ length: to - from + 1 }, (_, i) => 2 ** (from + i))
   return { bounds, shown: [...bounds.keys()].filter((i) => i % 2 === 0) }
 }
 
 /** From 10 µs to 100 s. */
-export const SECONDS: Buckets = decades({ from: -5, to: 2 })
+export const SECONDS_BUCKETS: HistogramBuckets = decades({ from: -5, to: 2 })
 /** From 256 bytes to 64 MiB. */
-export const BYTES: Buckets = powersOfTwo({ from: 8, to: 26 })
+export const BYTES_BUCKETS: HistogramBuckets = powersOfTwo({ from: 8, to: 26 })
 
 /** Returns the index of the first bucket whose bound is at least `value`, or `bounds.length` for the overflow bucket. */
-export function bucketOf({ bounds }: Buckets, value: number): number {
+export function histogramBucketIndex({ bounds }: HistogramBuckets, value: number): number {
   let low = 0
   let high = bounds.length
   while (low < high) {
@@ -53,6 +53,6 @@ export function bucketOf({ bounds }: Buckets, value: number): number {
   return low
 }
 
-export function sameBuckets(one: Buckets, other: Buckets): void {
+export function assertSameBuckets(one: HistogramBuckets, other: HistogramBuckets): void {
   assert(one === other, 'histograms with different buckets can not be put together')
 }

@@ -1,31 +1,31 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { bucketOf, BYTES, SECONDS } from './buckets.ts'
+import { histogramBucketIndex, BYTES_BUCKETS, SECONDS_BUCKETS } from './buckets.ts'
 import { Histogram } from './histogram.ts'
 
 test('bucket bounds ascend, and the exposed bounds are round numbers', () => {
-  for (const { bounds, shown } of [SECONDS, BYTES]) {
+  for (const { bounds, shown } of [SECONDS_BUCKETS, BYTES_BUCKETS]) {
     assert.ok(bounds.every((bound, i) => i === 0 || bound > bounds[i - 1]!))
     assert.equal(shown.at(-1), bounds.length - 1)
     assert.ok(shown.length < 30)
   }
-  const told = SECONDS.shown.map((i) => String(SECONDS.bounds[i]))
+  const told = SECONDS_BUCKETS.shown.map((i) => String(SECONDS_BUCKETS.bounds[i]))
   assert.deepEqual(told.slice(0, 5), ['0.00001', '0.000025', '0.00005', '0.0001', '0.00025'])
 })
 
 test('a value lies in the first bucket whose bound is not below it', () => {
   fc.assert(
     fc.property(fc.double({ min: 0, max: 200, noNaN: true }), (value) => {
-      const wanted = SECONDS.bounds.findIndex((bound) => bound >= value)
-      assert.equal(bucketOf(SECONDS, value), wanted < 0 ? SECONDS.bounds.length : wanted)
+      const wanted = SECONDS_BUCKETS.bounds.findIndex((bound) => bound >= value)
+      assert.equal(histogramBucketIndex(SECONDS_BUCKETS, value), wanted < 0 ? SECONDS_BUCKETS.bounds.length : wanted)
     }),
   )
-  assert.equal(SECONDS.bounds[bucketOf(SECONDS, 0.25)], 0.25)
+  assert.equal(SECONDS_BUCKETS.bounds[histogramBucketIndex(SECONDS_BUCKETS, 0.25)], 0.25)
 })
 
 test('the difference of two snapshots gives the observations between them', () => {
-  const histogram = new Histogram(SECONDS)
+  const histogram = new Histogram(SECONDS_BUCKETS)
   histogram.observe(5)
   const before = histogram.snapshot()
   for (let i = 1; i <= 100; i++) histogram.observe(i / 1000)

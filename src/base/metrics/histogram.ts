@@ -1,36 +1,36 @@
 // A histogram of durations or sizes. An observation costs a binary search over about 70 bounds and two additions, without allocation.
 // Subtracting two snapshots gives the observations between them.
 
-import { bucketOf, type Buckets, sameBuckets } from './buckets.ts'
+import { histogramBucketIndex, type HistogramBuckets, assertSameBuckets } from './buckets.ts'
 
 export class Histogram {
-  readonly #buckets: Buckets
+  readonly #buckets: HistogramBuckets
   /** The count of each bucket. The last entry is the overflow bucket. */
   readonly #counts: Float64Array
   #sum = 0
 
-  constructor(buckets: Buckets) {
+  constructor(buckets: HistogramBuckets) {
     this.#buckets = buckets
     this.#counts = new Float64Array(buckets.bounds.length + 1)
   }
 
   observe(value: number): void {
-    this.#counts[bucketOf(this.#buckets, value)]!++
+    this.#counts[histogramBucketIndex(this.#buckets, value)]!++
     this.#sum += value
   }
 
-  snapshot(): Observations {
-    return new Observations(this.#buckets, this.#counts.slice(), this.#sum)
+  snapshot(): HistogramSnapshot {
+    return new HistogramSnapshot(this.#buckets, this.#counts.slice(), this.#sum)
   }
 }
 
 /** A snapshot of a histogram, or the difference between two snapshots. */
-export class Observations {
-  readonly buckets: Buckets
+export class HistogramSnapshot {
+  readonly buckets: HistogramBuckets
   readonly counts: Float64Array
   readonly sum: number
 
-  constructor(buckets: Buckets, counts: Float64Array, sum: number) {
+  constructor(buckets: HistogramBuckets, counts: Float64Array, sum: number) {
     this.buckets = buckets
     this.counts = counts
     this.sum = sum
@@ -41,18 +41,18 @@ export class Observations {
   }
 
   /** Returns the observations made after `earlier`, a snapshot of the same histogram. */
-  since(earlier: Observations): Observations {
+  since(earlier: HistogramSnapshot): HistogramSnapshot {
     return this.#with(earlier, -1)
   }
 
-  plus(other: Observations): Observations {
+  plus(other: HistogramSnapshot): HistogramSnapshot {
     return this.#with(other, 1)
   }
 
-  #with(other: Observations, sign: 1 | -1): Observations {
-    sameBuckets(this.buckets, other.buckets)
+  #with(other: HistogramSnapshot, sign: 1 | -1): HistogramSnapshot {
+    assertSameBuckets(this.buckets, other.buckets)
     const counts = this.counts.map((count, i) => count + sign * other.counts[i]!)
-    return new Observations(this.buckets, counts, this.sum + sign * other.sum)
+    return new HistogramSnapshot(this.buckets, counts, this.sum + sign * other.sum)
   }
 
   /**

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SECONDS } from './buckets.ts'
+import { SECONDS_BUCKETS } from './buckets.ts'
 import { Metrics } from './registry.ts'
-import { textFormat } from './text-format.ts'
+import { renderPrometheusText } from './text-format.ts'
 
-const page = (metrics: Metrics): string => [...textFormat(metrics, 1)].join('')
+const page = (metrics: Metrics): string => [...renderPrometheusText(metrics, 1)].join('')
 
 test('the exposition has one HELP and TYPE line per metric, and escapes special characters', () => {
   const metrics = new Metrics()
@@ -29,7 +29,7 @@ test_depth -Inf
 
 test('histogram buckets are cumulative, and the last one counts all observations', () => {
   const metrics = new Metrics()
-  const took = metrics.histogram({ name: 'test_took_seconds', help: 'Took' }, SECONDS)
+  const took = metrics.histogram({ name: 'test_took_seconds', help: 'Took' }, SECONDS_BUCKETS)
   for (const seconds of [0.000_001, 0.002, 0.002_1, 0.01, 200]) took.observe(seconds)
   const lines = page(metrics).split('\n')
   const below = (le: string) => lines.find((line) => line.includes(`le="${le}"`))?.split(' ')[1]
@@ -48,7 +48,7 @@ test('histogram buckets are cumulative, and the last one counts all observations
 
 test('a label combination without observations produces no lines', () => {
   const metrics = new Metrics()
-  const took = metrics.histograms({ name: 'test_seconds', help: 'Took', labels: ['who'] }, SECONDS)
+  const took = metrics.histograms({ name: 'test_seconds', help: 'Took', labels: ['who'] }, SECONDS_BUCKETS)
   took.of('a')
   assert.equal(page(metrics), '')
   took.of('b').observe(1)
@@ -59,7 +59,7 @@ test('a label combination without observations produces no lines', () => {
 test('values can be read in code, over all series or some', () => {
   const metrics = new Metrics()
   const asked = metrics.counters({ name: 'test_asked_total', help: 'Asked', labels: ['who'] })
-  const took = metrics.histograms({ name: 'test_seconds', help: 'Took', labels: ['who'] }, SECONDS)
+  const took = metrics.histograms({ name: 'test_seconds', help: 'Took', labels: ['who'] }, SECONDS_BUCKETS)
   for (const [who, count] of Object.entries({ a: 1, b: 2 })) {
     asked.of(who).add(count)
     for (let i = 0; i < count; i++) took.of(who).observe(1)

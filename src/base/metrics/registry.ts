@@ -6,16 +6,16 @@
 //   metrics.read('gauge', { name: 'chronik_…', help: '…' }, () => things.size)
 
 import { assert } from '../assert.ts'
-import type { Buckets } from './buckets.ts'
-import { Histogram, Observations } from './histogram.ts'
+import type { HistogramBuckets } from './buckets.ts'
+import { Histogram, HistogramSnapshot } from './histogram.ts'
 
-export interface Definition {
+export interface MetricDefinition {
   readonly name: string
   /** One sentence without its full stop. */
   readonly help: string
 }
 
-export interface LabelledDefinition extends Definition {
+export interface LabelledMetricDefinition extends MetricDefinition {
   /** The label names. Their cardinality must be bounded: existing topics, groups and nodes, or names from a fixed table. */
   readonly labels: readonly string[]
 }
@@ -23,18 +23,18 @@ export interface LabelledDefinition extends Definition {
 export type MetricType = 'counter' | 'gauge' | 'histogram'
 
 /** A metric family: all series with the same metric name. */
-export interface Family extends LabelledDefinition {
+export interface MetricFamily extends LabelledMetricDefinition {
   readonly type: MetricType
-  readonly series: () => Iterable<Series | Pause>
+  readonly series: () => Iterable<MetricSeries | ScrapeYieldPoint>
 }
 
 /** Yielded instead of a series during a long scan, so that the caller can yield to the event loop, as it can between two series. */
-export type Pause = undefined
+export type ScrapeYieldPoint = undefined
 
-export interface Series {
+export interface MetricSeries {
   /** Values of the family's labels. */
   readonly labels: readonly string[]
-  readonly value: number | Observations
+  readonly value: number | HistogramSnapshot
 }
 
 export class Counter {
@@ -50,7 +50,7 @@ export class Counter {
 }
 
 /** One counter or histogram per combination of label values. Hot paths should cache the instrument instead of looking it up each time. */
-export class Labelled<Instrument> {
+export class LabelledInstruments<Instrument> {
   readonly #make: () => Instrument
   readonly #byLabels = new Map<string, { labels: readonly string[]; instrument: Instrument }>()
 
@@ -79,7 +79,7 @@ const LABEL = /^[a-z][a-z0-9_]*$/
 const NONE: readonly string[] = []
 
 export class Metrics {
-  readonly #families = new Map<string, Family>()
+  readonly #families = new Map<string, MetricFamily>()
   readonly #refreshes: (() => Promise<void>)[] = []
 
   /**
@@ -96,18 +96,18 @@ export class Metrics {
   }
 
   /** Returns all metric families, sorted by name. */
-  families(): readonly Family[] {
+  families(): readonly MetricFamily[] {
     return [...this.#families.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   }
 
-  counter(definition: Definition): Counter {
+  counter(definition: MetricDefinition): Counter {
     const counter = new Counter()
     this.read('counter', definition, () => counter.value)
     return counter
   }
 
-  counters(definition: LabelledDefinition): Labelled<Counter> {
-    const counters = new Labelled(() => new Counter())
+  counters(definition: LabelledMetricDefinition): LabelledInstruments<Counter> {
+    const counters = new LabelledInstruments(() => new Counter())
     this.readEach('counter', definition, function* () {
       for (const { labels, instrument } of counters.all()) {
         yield { labels, value: instrument.value }
@@ -116,12 +116,12 @@ export class Metrics {
     return counters
   }
 
-  histogram(definition: Definition, buckets: Buckets): Histogram {
+  histogram(definition: MetricDefinition, buckets: HistogramBuckets): Histogram {
     return this.histograms({ ...definition, labels: NONE }, buckets).of()
   }
 
-  histograms(definition: LabelledDefinition, buckets: Buckets): Labelled<Histogram> {
-    const histograms = new Labelled(() => new Histogram(buckets))
+  histograms(definition: LabelledMetricDefinition, buckets: HistogramBuckets): LabelledInstruments<Histogram> {
+    const histograms = new LabelledInstruments(() => new Histogram(buckets))
     this.#declare({
       ...definition,
       type: 'histogram',
@@ -135,7 +135,7 @@ export class Metrics {
   }
 
   /** Registers a metric whose value is read from a callback. It has no series while the callback returns undefined. */
-  read(type: 'counter' | 'gauge', definition: Definition, value: () => number | undefined): void {
+  read(type: 'counter' | 'gauge', definition: MetricDefinition, value: () => number | undefined): void {
     this.readEach(type, { ...definition, labels: NONE }, function* () {
       const now = value()
       if (now !== undefined) yield { labels: NONE, value: now }
@@ -144,8 +144,8 @@ export class Metrics {
 
   readEach(
     type: 'counter' | 'gauge',
-    definition: LabelledDefinition,
-    series: () => Iterable<(Series & { readonly value: number }) | Pause>,
+    definition: LabelledMetricDefinition,
+    series: () => Iterable<(MetricSeries & { readonly value: number }) | ScrapeYieldPoint>,
   ): void {
     this.#declare({ ...definition, type, series })
   }
@@ -161,27 +161,27 @@ export class Metrics {
   }
 
   /** Merges the series of a histogram that match the labels in `where`. Returns undefined if none matches. */
-  observations(name: string, where: Readonly<Record<string, string>> = {}): Observations | undefined {
-    let all: Observations | undefined
+  observations(name: string, where: Readonly<Record<string, string>> = {}): HistogramSnapshot | undefined {
+    let all: HistogramSnapshot | undefined
     for (const { value } of this.#find(name, where)) {
-      assert(value instanceof Observations, () => `${name} is no histogram`)
+      assert(value instanceof HistogramSnapshot, () => `${name} is no histogram`)
       all = all === undefined ? value : all.plus(value)
     }
     return all
   }
 
   /** Iterates over the series of one metric, for callers that spread the read over several turns of the event loop. */
-  series(name: string): Iterable<Series | Pause> {
+  series(name: string): Iterable<MetricSeries | ScrapeYieldPoint> {
     return this.#family(name).series()
   }
 
-  #family(name: string): Family {
+  #family(name: string): MetricFamily {
     const family = this.#families.get(name)
     assert(family !== undefined, () => `there is no metric ${name}`)
     return family
   }
 
-  *#find(name: string, where: Readonly<Record<string, string>>): Iterable<Series> {
+  *#find(name: string, where: Readonly<Record<string, string>>): Iterable<MetricSeries> {
     const family = this.#family(name)
     const wanted = Object.entries(where).map(([label, value]) => {
       const index = family.labels.indexOf(label)
@@ -194,7 +194,7 @@ export class Metrics {
     }
   }
 
-  #declare(family: Family): void {
+  #declare(family: MetricFamily): void {
     const { name, type, labels } = family
     assert(NAME.test(name), () => `${name} is no name for a metric`)
     assert(name.endsWith('_total') === (type === 'counter'), () => `${name}: counters end with _total`)

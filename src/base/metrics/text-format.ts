@@ -1,10 +1,10 @@
 // Renders metrics in the Prometheus text format, version 0.0.4 (prometheus.io/docs/instrumenting/exposition_formats). The output is
 // generated in chunks, so that the caller controls how much work is done at a time.
 
-import type { Observations } from './histogram.ts'
-import type { Family, Metrics } from './registry.ts'
+import type { HistogramSnapshot } from './histogram.ts'
+import type { MetricFamily, Metrics } from './registry.ts'
 
-export const TEXT_FORMAT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
+export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 const PAUSE = ''
 
@@ -12,10 +12,10 @@ const PAUSE = ''
 export type SeriesFilter = (label: string, value: string) => boolean
 
 /** Yields the metrics page in chunks of whole lines, each at most slightly longer than `characters`. Some chunks may be empty. */
-export function* textFormat(metrics: Metrics, characters: number, shows?: SeriesFilter): Iterable<string> {
+export function* renderPrometheusText(metrics: Metrics, characters: number, shows?: SeriesFilter): Iterable<string> {
   let piece = ''
   for (const family of metrics.families()) {
-    for (const lines of familyLines(family, shows)) {
+    for (const lines of metricFamilyLines(family, shows)) {
       piece += lines
       if (lines !== PAUSE && piece.length < characters) continue
       yield piece
@@ -29,8 +29,8 @@ export function* textFormat(metrics: Metrics, characters: number, shows?: Series
  * Yields a family's header and the lines of each series, plus an empty string wherever the caller may pause. A family without series
  * is omitted. `extra` holds rendered labels to add to every series.
  */
-export function* familyLines(
-  family: Family,
+export function* metricFamilyLines(
+  family: MetricFamily,
   shows: SeriesFilter | undefined,
   extra: readonly string[] = [],
 ): Iterable<string> {
@@ -57,14 +57,14 @@ export function* familyLines(
 }
 
 /** Applies a series filter to an already rendered line. */
-export function isShown(line: string, shows: SeriesFilter): boolean {
+export function lineMatchesSeriesFilter(line: string, shows: SeriesFilter): boolean {
   return [...line.matchAll(/[{,](\w+)="((?:[^"\\]|\\.)*)"/g)].every(([, label = '', escaped = '']) => {
     const value = escaped.replaceAll(/\\(.)/g, (_, one: string) => (one === 'n' ? '\n' : one))
     return shows(label, value)
   })
 }
 
-function histogramLines(name: string, pairs: string, observed: Observations): string {
+function histogramLines(name: string, pairs: string, observed: HistogramSnapshot): string {
   const { buckets, counts, sum } = observed
   const before = pairs === '' ? '' : `${pairs},`
   let text = ''

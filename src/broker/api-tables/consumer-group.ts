@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { served } from '../dispatcher.ts'
+import { serveApi } from '../dispatcher.ts'
 import { ConsumerGroupDescribeHandler, ConsumerGroupHeartbeatHandler } from '../handlers/consumer-groups.ts'
 import { TxnOffsetCommitHandler } from '../handlers/txn-offset-commit.ts'
 import type { Services } from '../services.ts'
@@ -11,13 +11,13 @@ const { read, write, describe } = AclOperation
 
 export function consumerGroupApis(services: Services) {
   return {
-    TxnOffsetCommit: served(APIS.TxnOffsetCommit, new TxnOffsetCommitHandler(services), {
+    TxnOffsetCommit: serveApi(APIS.TxnOffsetCommit, new TxnOffsetCommitHandler(services), {
       each: { transactionalId: [write], group: [read], topic: [read] },
     }),
-    ConsumerGroupHeartbeat: served(APIS.ConsumerGroupHeartbeat, new ConsumerGroupHeartbeatHandler(services), {
+    ConsumerGroupHeartbeat: serveApi(APIS.ConsumerGroupHeartbeat, new ConsumerGroupHeartbeatHandler(services), {
       each: { group: [read], topic: [describe] },
     }),
-    ConsumerGroupDescribe: served(APIS.ConsumerGroupDescribe, new ConsumerGroupDescribeHandler(services), {
+    ConsumerGroupDescribe: serveApi(APIS.ConsumerGroupDescribe, new ConsumerGroupDescribeHandler(services), {
       each: { group: [describe], topic: [describe] },
     }),
   }

@@ -3,8 +3,8 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } from '../../protocol/messages/link.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { served, type ServedApi } from '../dispatcher.ts'
-import { inRounds } from '../group-metadata.ts'
+import { serveApi, type ServedApi } from '../dispatcher.ts'
+import { coalesceCalls } from '../group-metadata.ts'
 import { alterLinksHandler } from '../handlers/link/alter-links.ts'
 import { CommitLinkedOffsetsHandler } from '../handlers/link/commit-linked-offsets.ts'
 import { describeLinksHandler } from '../handlers/link/describe-links.ts'
@@ -13,11 +13,11 @@ import type { Services } from '../services.ts'
 
 export function linkApis(services: Services): readonly ServedApi[] {
   const alter = { request: AclOperation.alter }
-  const catchUp = inRounds(async () => (await services.controller.catchUp()).errorCode === ErrorCode.NONE)
+  const catchUp = coalesceCalls(async () => (await services.controller.catchUp()).errorCode === ErrorCode.NONE)
   return [
-    served(describeLinksApi, describeLinksHandler(services, catchUp), { request: AclOperation.describe }),
-    served(alterLinksApi, alterLinksHandler(services), alter),
-    served(writeLinked, writeLinkedHandler(services, catchUp), alter),
-    served(commitLinkedOffsets, new CommitLinkedOffsetsHandler(services, catchUp), alter),
+    serveApi(describeLinksApi, describeLinksHandler(services, catchUp), { request: AclOperation.describe }),
+    serveApi(alterLinksApi, alterLinksHandler(services), alter),
+    serveApi(writeLinked, writeLinkedHandler(services, catchUp), alter),
+    serveApi(commitLinkedOffsets, new CommitLinkedOffsetsHandler(services, catchUp), alter),
   ]
 }

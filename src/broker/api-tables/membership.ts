@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { served } from '../dispatcher.ts'
+import { serveApi } from '../dispatcher.ts'
 import { AlterPartitionReassignmentsHandler } from '../handlers/membership/alter-partition-reassignments.ts'
 import { AlterReplicaLogDirsHandler } from '../handlers/membership/alter-replica-log-dirs.ts'
 import { ListPartitionReassignmentsHandler } from '../handlers/membership/list-partition-reassignments.ts'
@@ -13,19 +13,19 @@ import type { Services } from '../services.ts'
 export function membershipApis(services: Services) {
   const alter = { request: AclOperation.alter }
   return {
-    AlterReplicaLogDirs: served(APIS.AlterReplicaLogDirs, new AlterReplicaLogDirsHandler(services), alter),
-    AlterPartitionReassignments: served(
+    AlterReplicaLogDirs: serveApi(APIS.AlterReplicaLogDirs, new AlterReplicaLogDirsHandler(services), alter),
+    AlterPartitionReassignments: serveApi(
       APIS.AlterPartitionReassignments,
       new AlterPartitionReassignmentsHandler(services),
       alter,
     ),
-    ListPartitionReassignments: served(
+    ListPartitionReassignments: serveApi(
       APIS.ListPartitionReassignments,
       new ListPartitionReassignmentsHandler(services),
       { request: AclOperation.describe },
     ),
-    UnregisterBroker: served(APIS.UnregisterBroker, new UnregisterBrokerHandler(services), alter),
-    AddRaftVoter: served(APIS.AddRaftVoter, new RaftVoterHandler(services, 'add'), alter),
-    RemoveRaftVoter: served(APIS.RemoveRaftVoter, new RaftVoterHandler(services, 'remove'), alter),
+    UnregisterBroker: serveApi(APIS.UnregisterBroker, new UnregisterBrokerHandler(services), alter),
+    AddRaftVoter: serveApi(APIS.AddRaftVoter, new RaftVoterHandler(services, 'add'), alter),
+    RemoveRaftVoter: serveApi(APIS.RemoveRaftVoter, new RaftVoterHandler(services, 'remove'), alter),
   }
 }

@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { served } from '../dispatcher.ts'
+import { serveApi } from '../dispatcher.ts'
 import { AlterShareGroupOffsetsHandler } from '../handlers/share-groups/alter-offsets.ts'
 import { DeleteShareGroupOffsetsHandler } from '../handlers/share-groups/delete-offsets.ts'
 import { ShareGroupDescribeHandler } from '../handlers/share-groups/describe.ts'
@@ -14,19 +14,21 @@ const { read, describe, delete: remove } = AclOperation
 
 export function shareGroupApis(services: Services) {
   return {
-    ShareGroupHeartbeat: served(APIS.ShareGroupHeartbeat, new ShareGroupHeartbeatHandler(services), {
+    ShareGroupHeartbeat: serveApi(APIS.ShareGroupHeartbeat, new ShareGroupHeartbeatHandler(services), {
       each: { group: [read], topic: [describe] },
     }),
-    ShareGroupDescribe: served(APIS.ShareGroupDescribe, new ShareGroupDescribeHandler(services), {
+    ShareGroupDescribe: serveApi(APIS.ShareGroupDescribe, new ShareGroupDescribeHandler(services), {
       each: { group: [describe] },
     }),
-    DescribeShareGroupOffsets: served(APIS.DescribeShareGroupOffsets, new DescribeShareGroupOffsetsHandler(services), {
-      each: { group: [describe], topic: [describe] },
-    }),
-    AlterShareGroupOffsets: served(APIS.AlterShareGroupOffsets, new AlterShareGroupOffsetsHandler(services), {
+    DescribeShareGroupOffsets: serveApi(
+      APIS.DescribeShareGroupOffsets,
+      new DescribeShareGroupOffsetsHandler(services),
+      { each: { group: [describe], topic: [describe] } },
+    ),
+    AlterShareGroupOffsets: serveApi(APIS.AlterShareGroupOffsets, new AlterShareGroupOffsetsHandler(services), {
       each: { group: [read], topic: [read] },
     }),
-    DeleteShareGroupOffsets: served(APIS.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsHandler(services), {
+    DeleteShareGroupOffsets: serveApi(APIS.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsHandler(services), {
       each: { group: [remove], topic: [read] },
     }),
   }

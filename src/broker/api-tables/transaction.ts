@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { served } from '../dispatcher.ts'
+import { serveApi } from '../dispatcher.ts'
 import { AddOffsetsToTxnHandler } from '../handlers/transactions/add-offsets-to-txn.ts'
 import { AddPartitionsToTxnHandler } from '../handlers/transactions/add-partitions-to-txn.ts'
 import { DescribeTransactionsHandler } from '../handlers/transactions/describe-transactions.ts'
@@ -15,20 +15,20 @@ const { read, write, describe, alter, clusterAction } = AclOperation
 
 export function transactionApis(services: Services) {
   return {
-    AddPartitionsToTxn: served(APIS.AddPartitionsToTxn, new AddPartitionsToTxnHandler(services), {
+    AddPartitionsToTxn: serveApi(APIS.AddPartitionsToTxn, new AddPartitionsToTxnHandler(services), {
       each: { transactionalId: [write], topic: [write], cluster: [clusterAction] },
     }),
-    AddOffsetsToTxn: served(APIS.AddOffsetsToTxn, new AddOffsetsToTxnHandler(services), {
+    AddOffsetsToTxn: serveApi(APIS.AddOffsetsToTxn, new AddOffsetsToTxnHandler(services), {
       each: { transactionalId: [write], group: [read] },
     }),
-    EndTxn: served(APIS.EndTxn, new EndTxnHandler(services), { each: { transactionalId: [write] } }),
-    WriteTxnMarkers: served(APIS.WriteTxnMarkers, new WriteTxnMarkersHandler(services), {
+    EndTxn: serveApi(APIS.EndTxn, new EndTxnHandler(services), { each: { transactionalId: [write] } }),
+    WriteTxnMarkers: serveApi(APIS.WriteTxnMarkers, new WriteTxnMarkersHandler(services), {
       each: { cluster: [alter, clusterAction] },
     }),
-    DescribeTransactions: served(APIS.DescribeTransactions, new DescribeTransactionsHandler(services), {
+    DescribeTransactions: serveApi(APIS.DescribeTransactions, new DescribeTransactionsHandler(services), {
       each: { transactionalId: [describe], topic: [describe] },
     }),
-    ListTransactions: served(APIS.ListTransactions, new ListTransactionsHandler(services), {
+    ListTransactions: serveApi(APIS.ListTransactions, new ListTransactionsHandler(services), {
       each: { transactionalId: [describe] },
     }),
   }

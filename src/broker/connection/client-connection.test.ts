@@ -26,7 +26,7 @@ function framed(body: Uint8Array): Uint8Array {
   return Buffer.concat([size, body])
 }
 
-/** The first 100 KB of a Produce request with `recordBytes` of records, and the size of its frame. */
+/** The first 100 KB of a Produce request with `backupRecordSizes` of records, and the size of its frame. */
 function beginningOf(recordBytes: number): { start: Buffer; bytes: number } {
   const body = produceRequest('topic', new Uint8Array(recordBytes))
   const chunks = encodeRequest(APIS.Produce, 9, { correlationId: 1, clientId: 'c' }, body)

@@ -6,8 +6,8 @@
 // backpressure. When the client closes, its queued acks=0 requests still start (closed-backlog.ts).
 
 import { ProtocolError } from '../../protocol/errors.ts'
-import { type Answer, NO_ANSWER, type Started } from '../dispatcher.ts'
-import type { Mute } from '../quotas/mute.ts'
+import { type ConnectionReply, NO_ANSWER, type DispatchResult } from '../dispatcher.ts'
+import type { ConnectionMute } from '../quotas/mute.ts'
 import { Backpressure } from './backpressure.ts'
 import { ClientSession } from './client-session.ts'
 import { isUnacknowledgedProduce } from './closed-backlog.ts'
@@ -34,7 +34,7 @@ export class ClientConnection {
   readonly #coalescer: ProduceCoalescer
   readonly #misrouted = new MisroutedClient()
   /** Throttles a client that has exceeded its quota. */
-  readonly #mute: Mute | undefined
+  readonly #mute: ConnectionMute | undefined
   /** `closing`: buffered responses are being flushed, and nothing else happens. */
   #state: 'open' | 'closing' | 'closed' = 'open'
   /** `finishing`: it closes once the in-flight requests have completed. */
@@ -186,8 +186,8 @@ export class ClientConnection {
   #start(frame: Uint8Array, budget: RequestBudget): void {
     this.#coalescer.onRequestStarting()
     const request = this.#responses.add(frame, budget)
-    const respond = (answer: Answer): void => this.#complete(request, answer)
-    let started: Started
+    const respond = (answer: ConnectionReply): void => this.#complete(request, answer)
+    let started: DispatchResult
     try {
       started = this.session.dispatch(frame, this.#requests.arrivedMs, respond)
     } catch (error) {
@@ -198,7 +198,7 @@ export class ClientConnection {
     else if (!started.accepted) this.#unaccepted = request
   }
 
-  #complete(request: InFlight, answer: Answer): void {
+  #complete(request: InFlight, answer: ConnectionReply): void {
     if (this.#state === 'closed' || request.answer !== undefined) return
     if (request === this.#unaccepted) this.#unaccepted = undefined
     // Earlier requests may still be in flight, but later ones must not start.

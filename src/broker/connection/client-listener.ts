@@ -11,13 +11,13 @@ import { ClosedBacklog } from './closed-backlog.ts'
 import type { ConnectionLimits } from './connection-options.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { ListenerEncryption } from '../listener-encryption.ts'
-import type { BeginLogin } from '../login/logins.ts'
+import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
 import type { ConnectionRates } from '../quotas/connection-rates.ts'
 import type { RequestBudgets } from './request-budget.ts'
 
 /** The longest interval between checks for idle and stalled connections. */
-const WATCH_MS_MAX = 5_000
+const IDLE_CHECK_MS_MAX = 5_000
 /** How long in-flight requests may take to be answered when the listener closes. */
 const FINISH_MS_MAX = 1_000
 /** How long a large request may stall while the request budget is exhausted. */
@@ -43,7 +43,7 @@ export interface ClientListenerOptions {
   readonly timers: Timers
   readonly dispatcher: Dispatcher
   /** Absent: the listener has no SASL. */
-  readonly beginLogin?: BeginLogin | undefined
+  readonly beginLogin?: LoginFactory | undefined
   readonly limits: ConnectionLimits
   readonly budgets: RequestBudgets
   readonly quietLog: QuietLog
@@ -116,12 +116,12 @@ export class ClientListener {
       this.#listener = await network.listen(bind, (one) => this.accept(one, ANONYMOUS))
       return this.#listener.address
     }
-    const onRefused = (client: string, reason: string): void => this.#distrust(client, reason)
+    const onRefused = (client: string, reason: string): void => this.#onHandshakeFailed(client, reason)
     const accept = (connection: Connection): void => {
       const { peerCertificate: shown } = connection
       const principal = shown === undefined ? ANONYMOUS : encryption.principalOf(shown)
       if (principal !== undefined) return this.accept(connection, principal)
-      this.#distrust(connection.remote.host, 'no rule of ssl.principal.mapping.rules matches its certificate')
+      this.#onHandshakeFailed(connection.remote.host, 'no rule of ssl.principal.mapping.rules matches its certificate')
       connection.destroy()
     }
     this.#listener = await network.listen(bind, accept, { tls: { ...encryption.tls, onRefused } })
@@ -129,7 +129,7 @@ export class ClientListener {
     return this.#listener.address
   }
 
-  #distrust(client: string, reason: string): void {
+  #onHandshakeFailed(client: string, reason: string): void {
     this.#handshakesFailed++
     // The OS no longer reports the remote address of a closed connection.
     const from = client === '' ? {} : { client }
@@ -142,7 +142,7 @@ export class ClientListener {
   serve(): void {
     this.#serving = true
     for (const connection of this.#connections) connection.serve()
-    this.#watch()
+    this.#scheduleIdleCheck()
   }
 
   /** Stops accepting, gives in-flight requests a moment to complete, and closes the connections. */
@@ -198,7 +198,7 @@ export class ClientListener {
     this.#connections.add(client)
     if (!this.#serving) return
     if (rates === undefined) client.serve()
-    else rates.serveInTurn(client)
+    else rates.serveOrQueue(client)
   }
 
   #forget(connection: ClientConnection): void {
@@ -213,13 +213,13 @@ export class ClientListener {
     else counts.byHost.set(remoteHost, left)
   }
 
-  #watch(): void {
+  #scheduleIdleCheck(): void {
     const { idleMsMax, timers } = this.#options
     if (this.#closed) return
-    const quarterMs = idleMsMax < 0 ? WATCH_MS_MAX : Math.ceil(idleMsMax / 4)
-    this.#watchTimer = timers.after(Math.max(1, Math.min(WATCH_MS_MAX, quarterMs)), () => {
+    const quarterMs = idleMsMax < 0 ? IDLE_CHECK_MS_MAX : Math.ceil(idleMsMax / 4)
+    this.#watchTimer = timers.after(Math.max(1, Math.min(IDLE_CHECK_MS_MAX, quarterMs)), () => {
       this.#closeIdle()
-      this.#watch()
+      this.#scheduleIdleCheck()
     })
   }
 

@@ -2,7 +2,7 @@
 
 import { Bag } from '../../base/bag.ts'
 import type { Principal } from '../../security/principal.ts'
-import type { Answer, RequestOrigin, RequestTaker, Started } from '../dispatcher.ts'
+import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
 import type { Login } from '../login/login.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 
@@ -15,7 +15,7 @@ export class ClientSession {
   readonly #login: Login | undefined
   readonly #origin: { -readonly [K in keyof RequestOrigin]: RequestOrigin[K] }
   readonly #closeListeners = new Bag<() => void>()
-  #dispatcher: RequestTaker
+  #dispatcher: RequestDispatcher
 
   constructor(options: ClientConnectionOptions, hooks: SessionHooks) {
     const { listener, principal } = options
@@ -49,7 +49,7 @@ export class ClientSession {
   }
 
   /** The SASL gate while the client may still have to (re-)authenticate; the plain dispatcher otherwise. */
-  get dispatcher(): Pick<RequestTaker, 'admit' | 'examine'> {
+  get dispatcher(): Pick<RequestDispatcher, 'admit' | 'examine'> {
     return this.#dispatcher
   }
 
@@ -69,7 +69,7 @@ export class ClientSession {
   }
 
   /** See `Dispatcher.start`. */
-  dispatch(frame: Uint8Array, arrivedMs: number, respond: (answer: Answer) => void): Started {
+  dispatch(frame: Uint8Array, arrivedMs: number, respond: (answer: ConnectionReply) => void): DispatchResult {
     this.#origin.arrivedMs = arrivedMs
     return this.#dispatcher.start(frame, this.#origin, respond)
   }
@@ -80,7 +80,7 @@ export class ClientSession {
   }
 
   #onAuthenticated(principal: Principal): void {
-    const expires = this.#login?.endsSometime === true
+    const expires = this.#login?.hasExpiry === true
     if (!expires) this.#dispatcher = this.#options.dispatcher
     this.#origin.principal = principal
     this.#origin.login = expires ? this.#login : undefined

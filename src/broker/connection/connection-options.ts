@@ -7,7 +7,7 @@ import type { Principal } from '../../security/principal.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { ClosedBacklog } from './closed-backlog.ts'
 import type { Dispatcher } from '../dispatcher.ts'
-import type { BeginLogin } from '../login/logins.ts'
+import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
 import type { RequestBudgets } from './request-budget.ts'
 
@@ -30,7 +30,7 @@ export interface ClientConnectionOptions {
   /** If `beginLogin` is set, this applies only until the client has authenticated. */
   readonly principal: Principal
   /** Absent: the listener has no SASL. */
-  readonly beginLogin?: BeginLogin | undefined
+  readonly beginLogin?: LoginFactory | undefined
   readonly dispatcher: Dispatcher
   readonly limits: ConnectionLimits
   readonly budgets: RequestBudgets

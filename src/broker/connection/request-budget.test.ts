@@ -14,10 +14,10 @@ test('any number of waiters are resumed, even if each request completes synchron
     budget.whenAvailable(() => {
       budget.take(1)
       answered++
-      budget.give(1)
+      budget.refund(1)
     })
   }
-  budget.give(100)
+  budget.refund(100)
   assert.equal(answered, 10_000)
   assert.equal(budget.bytes, 0)
 })
@@ -32,8 +32,8 @@ test('a waiter that did not fit is resumed again when another releases bytes in 
     else budget.whenAvailable(huge)
   }
   budget.whenAvailable(huge)
-  budget.whenAvailable(() => budget.give(4 * MIB))
-  budget.give(6 * MIB)
+  budget.whenAvailable(() => budget.refund(4 * MIB))
+  budget.refund(6 * MIB)
   assert.ok(admitted)
 })
 
@@ -43,5 +43,5 @@ test('a waiter that was removed during the pass is not resumed', () => {
   const gone = (): void => assert.fail('it is gone')
   budget.whenAvailable(() => budget.forget(gone))
   budget.whenAvailable(gone)
-  budget.give(1)
+  budget.refund(1)
 })

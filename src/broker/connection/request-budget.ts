@@ -32,7 +32,7 @@ export class RequestBudget {
   readonly #waiting = new Set<() => void>()
   #resuming = false
   /** True if bytes were released while waiters were being resumed. */
-  #givenMeanwhile = false
+  #releasedWhileResuming = false
 
   constructor(options: { readonly bytesMax: number }) {
     this.#bytesMax = options.bytesMax
@@ -65,7 +65,7 @@ export class RequestBudget {
     if (bytes >= HUGE_BYTES_MIN) this.#hugeBytes += bytes
   }
 
-  give(bytes: number): void {
+  refund(bytes: number): void {
     this.#bytes -= bytes
     if (bytes >= HUGE_BYTES_MIN) this.#hugeBytes -= bytes
     assert(this.#bytes >= 0 && this.#hugeBytes >= 0, 'a request was refunded twice')
@@ -77,12 +77,12 @@ export class RequestBudget {
    * may wait and a request that completes synchronously releases its bytes from within `resume`.
    */
   #resume(): void {
-    this.#givenMeanwhile = true
+    this.#releasedWhileResuming = true
     if (this.#resuming) return
     this.#resuming = true
     try {
-      while (this.#givenMeanwhile) {
-        this.#givenMeanwhile = false
+      while (this.#releasedWhileResuming) {
+        this.#releasedWhileResuming = false
         for (const resume of [...this.#waiting]) {
           if (this.exhausted) break
           // An earlier callback may have removed this waiter.

@@ -3,7 +3,7 @@
 
 import { PRODUCE_KEY } from '../../protocol/api-keys.ts'
 import { FrameSplitter } from '../../protocol/frames.ts'
-import { REQUEST_HEAD_BYTES } from '../../protocol/headers.ts'
+import { API_KEY_AND_VERSION_BYTES } from '../../protocol/headers.ts'
 import type { ClientSession } from './client-session.ts'
 import type { RequestBudget, RequestBudgets } from './request-budget.ts'
 
@@ -59,7 +59,7 @@ export class RequestQueue {
 
   /** A buffer for the socket to read into. It cannot be freed at once, so a client that may be sending garbage gets none. */
   lendBuffer(bytesMin: number): Uint8Array | undefined {
-    return this.#isTrusted ? this.#splitter.lendRoom(bytesMin) : undefined
+    return this.#isTrusted ? this.#splitter.lendFrameBuffer(bytesMin) : undefined
   }
 
   /** Throws ProtocolError as soon as a frame is known to be invalid. */
@@ -107,7 +107,7 @@ export class RequestQueue {
     const reservation = this.#reservation
     if (reservation === undefined || frames.some((frame) => frame === reservation.frame)) return
     this.#reservation = undefined
-    reservation.budget.give(reservation.bytes)
+    reservation.budget.refund(reservation.bytes)
   }
 
   get #budget(): RequestBudget {
@@ -130,7 +130,7 @@ export class RequestQueue {
   }
 
   #examineArriving(): void {
-    const head = this.#splitter.begun(REQUEST_HEAD_BYTES)
+    const head = this.#splitter.receivedPrefix(API_KEY_AND_VERSION_BYTES)
     if (head === undefined) return
     const { announcedBytes } = this.#splitter
     const { dispatcher } = this.#session

@@ -1,7 +1,7 @@
 // A connection's in-flight requests. They complete in any order, and their responses are written in the order of the requests.
 
 import type { Connection } from '../../env/network.ts'
-import type { Answer } from '../dispatcher.ts'
+import type { ConnectionReply } from '../dispatcher.ts'
 import type { CountedRequest } from '../request-metrics.ts'
 import type { ConnectionLimits } from './connection-options.ts'
 import type { RequestBudget } from './request-budget.ts'
@@ -13,7 +13,7 @@ export interface InFlight {
   /** Holds `requestBytes` until the request completes. */
   readonly budget: RequestBudget
   /** Undefined until the request completes. */
-  answer: Answer | undefined
+  answer: ConnectionReply | undefined
   counted: CountedRequest | undefined
 }
 
@@ -69,12 +69,12 @@ export class ResponseQueue {
   }
 
   /** The refund may start requests of any connection, this one included. */
-  complete(request: InFlight, answer: Answer): void {
+  complete(request: InFlight, answer: ConnectionReply): void {
     request.answer = answer
     request.counted?.answered()
     this.#requestBytes -= request.requestBytes
     this.#heldBytes += answer.bytes
-    request.budget.give(request.requestBytes)
+    request.budget.refund(request.requestBytes)
   }
 
   /** Writes the responses that no earlier request holds up. `close`: the next one closes the connection instead. */
@@ -106,7 +106,7 @@ export class ResponseQueue {
   /** Refunds the requests that have not completed. */
   clear(): void {
     for (const { answer, budget, requestBytes } of this.#requests.splice(0)) {
-      if (answer === undefined) budget.give(requestBytes)
+      if (answer === undefined) budget.refund(requestBytes)
     }
   }
 }

@@ -1,7 +1,7 @@
 // One partition of a fetch: the consumer's position, the result of the last read, and what the consumer was last sent.
 
-import type { Placed } from '../../base/bag.ts'
-import type { FetchAnswer } from '../../partition/fetch.ts'
+import type { BagHandle } from '../../base/bag.ts'
+import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import type { Partition, ProgressListener } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
@@ -45,13 +45,13 @@ export class FetchEntry implements ProgressListener {
 
   // Written by the active fetch.
   /** Undefined between requests, and until the entry is read. */
-  answer: FetchAnswer | undefined
+  answer: PartitionFetchResult | undefined
   /** The bytes that this entry contributes to the request's `minBytes`. */
   readableBytes = 0
 
   readonly #owner: EntryOwner
   #partition: Partition | undefined
-  #subscription: Placed<ProgressListener> | undefined
+  #subscription: BagHandle<ProgressListener> | undefined
   /** -1 makes the next response include the partition. */
   #sentHighWatermark = -1
   #sentLastStableOffset = -1
@@ -95,23 +95,23 @@ export class FetchEntry implements ProgressListener {
   /** True if the last read found nothing, and another would give the same result. */
   isCaughtUp(readCommitted: boolean): boolean {
     const { answer } = this
-    if (this.hasChanged || answer === undefined || isUrgent(answer)) return false
+    if (this.hasChanged || answer === undefined || needsImmediateResponse(answer)) return false
     // A failed load of the producer state wakes no listener, and only a read retries it.
     if (answer.lastStableOffset < 0) return false
     return answer.records === undefined && !this.hasMoreAfter(answer, readCommitted)
   }
 
   /** Whether the consumer may read further than `answer` goes. */
-  hasMoreAfter(answer: FetchAnswer, readCommitted: boolean): boolean {
+  hasMoreAfter(answer: PartitionFetchResult, readCommitted: boolean): boolean {
     const end = readCommitted ? answer.lastStableOffset : answer.highWatermark
     return (answer.records?.next ?? this.fetchOffset) < end
   }
 
   /** Whether an incremental response must include the partition. */
-  isNews(answer: FetchAnswer): boolean {
+  mustBeSent(answer: PartitionFetchResult): boolean {
     return (
       recordBytesOf(answer) > 0 ||
-      isUrgent(answer) ||
+      needsImmediateResponse(answer) ||
       answer.highWatermark !== this.#sentHighWatermark ||
       answer.lastStableOffset !== this.#sentLastStableOffset ||
       answer.logStart !== this.#sentLogStart
@@ -119,7 +119,7 @@ export class FetchEntry implements ProgressListener {
   }
 
   /** An error response has offsets of -1, so the partition is sent again once the error clears. */
-  markSent(answer: FetchAnswer): void {
+  markSent(answer: PartitionFetchResult): void {
     this.#sentHighWatermark = answer.highWatermark
     this.#sentLastStableOffset = answer.lastStableOffset
     this.#sentLogStart = answer.logStart
@@ -131,14 +131,14 @@ export class FetchEntry implements ProgressListener {
 }
 
 /** True for an error, a divergence or a redirect. The consumer must act on these, so the fetch does not wait. */
-export function isUrgent({ error, diverging, preferredReplica }: FetchAnswer): boolean {
+export function needsImmediateResponse({ error, diverging, preferredReplica }: PartitionFetchResult): boolean {
   return error !== ErrorCode.NONE || diverging !== undefined || preferredReplica !== undefined
 }
 
-export function recordBytesOf(answer: FetchAnswer | undefined): number {
+export function recordBytesOf(answer: PartitionFetchResult | undefined): number {
   return answer?.records?.bytes ?? 0
 }
 
-export function release(answer: FetchAnswer | undefined): void {
+export function releaseRecords(answer: PartitionFetchResult | undefined): void {
   answer?.records?.release?.()
 }

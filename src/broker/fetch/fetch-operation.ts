@@ -7,10 +7,16 @@
 // A read from tiered storage delays no other partition: its records are in this response if they arrive in time, or else in a later one.
 
 import type { Env, Timer } from '../../env/env.ts'
-import type { FetchAnswer } from '../../partition/fetch.ts'
+import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import type { PendingDeadline, Deadlines } from '../deadlines.ts'
-import { type FetchEntry, isUrgent, recordBytesOf, release } from './fetch-entry.ts'
-import { FetchReader, type FetchSource, type Finder, type ReadLimits, type ReadStep } from './fetch-reader.ts'
+import { type FetchEntry, needsImmediateResponse, recordBytesOf, releaseRecords } from './fetch-entry.ts'
+import {
+  FetchReader,
+  type FetchSource,
+  type EntryPartitionFinder,
+  type ReadLimits,
+  type ReadStep,
+} from './fetch-reader.ts'
 import type { ActiveFetch, FetchSet } from './fetch-set.ts'
 
 export interface FetchLimits extends ReadLimits {
@@ -111,7 +117,7 @@ export class FetchOperation implements ActiveFetch {
     for (const entry of this.#set.pending) {
       const { answer } = entry
       if (answer === undefined) continue
-      if (isUrgent(answer)) return undefined
+      if (needsImmediateResponse(answer)) return undefined
       entry.readableBytes = this.#countReadable(entry, answer, Math.min(entry.maxBytes, bytesLeft))
       sum += entry.readableBytes
       bytesLeft -= recordBytesOf(answer)
@@ -156,7 +162,7 @@ export class FetchOperation implements ActiveFetch {
     }
   }
 
-  #endsWait(entry: FetchEntry, finder: Finder): boolean {
+  #endsWait(entry: FetchEntry, finder: EntryPartitionFinder): boolean {
     if (this.#reader.remote?.answerOf(entry) !== undefined) return false
     const { minBytes, readCommitted } = this.#limits
     // With the default `minBytes`, any record is enough, and need not be read twice.
@@ -170,12 +176,12 @@ export class FetchOperation implements ActiveFetch {
     const answer = this.#reader.read(partition, entry, entry.maxBytes, true)
     // The read needs the disk, so there is new data. The final read repeats this one and reports any failure.
     if (answer instanceof Promise) {
-      answer.then(release, () => undefined)
+      answer.then(releaseRecords, () => undefined)
       return true
     }
-    if (isUrgent(answer) || answer.readRemote !== undefined) return true
+    if (needsImmediateResponse(answer) || answer.readRemote !== undefined) return true
     const bytes = this.#countReadable(entry, answer, entry.maxBytes)
-    release(answer)
+    releaseRecords(answer)
     this.#readableBytes += bytes - entry.readableBytes
     entry.readableBytes = bytes
     return this.#readableBytes >= minBytes
@@ -195,7 +201,7 @@ export class FetchOperation implements ActiveFetch {
    * in-memory tail begins. If more records follow, the read counts as full, because waiting would add nothing. (Kafka fills up with a
    * partial batch.)
    */
-  #countReadable(entry: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
+  #countReadable(entry: FetchEntry, answer: PartitionFetchResult, maxBytes: number): number {
     if (answer.readRemote !== undefined) return 0
     const bytes = recordBytesOf(answer)
     return entry.hasMoreAfter(answer, this.#limits.readCommitted) ? Math.max(bytes, maxBytes) : bytes

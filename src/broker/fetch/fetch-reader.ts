@@ -1,10 +1,10 @@
 // Reads the pending entries of a set in order, within the byte limits of one response, and leaves the results in the entries.
 
 import { asOffset } from '../../base/brand.ts'
-import { failedFetch, type FetchAnswer, type FetchRequest } from '../../partition/fetch.ts'
+import { failedFetch, type PartitionFetchResult, type FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
-import { type FetchEntry, recordBytesOf, release } from './fetch-entry.ts'
+import { type FetchEntry, recordBytesOf, releaseRecords } from './fetch-entry.ts'
 import type { FetchSet } from './fetch-set.ts'
 import { RemoteFetch } from './remote-fetch.ts'
 import type { ReplicaSelector } from './replica-selector.ts'
@@ -17,7 +17,7 @@ export interface ReadLimits {
   readonly readCommitted: boolean
 }
 
-export interface Finder {
+export interface EntryPartitionFinder {
   find(entry: FetchEntry): Partition | ErrorCode
 }
 
@@ -28,7 +28,7 @@ export interface FetchSource {
   /** Invalidates the set after a change that its partitions do not report. */
   revalidate(): void
   /** Returns an object that looks up and authorizes partitions. It is valid until the caller yields. */
-  finder(): Finder
+  finder(): EntryPartitionFinder
 }
 
 /** Undefined if the step completed synchronously. */
@@ -65,7 +65,7 @@ export class FetchReader {
     entry: FetchEntry,
     maxBytes: number,
     minOneBatch: boolean,
-  ): FetchAnswer | Promise<FetchAnswer> {
+  ): PartitionFetchResult | Promise<PartitionFetchResult> {
     const { selector } = this.#source
     const request: FetchRequest = {
       fetchOffset: asOffset(entry.fetchOffset),
@@ -80,7 +80,7 @@ export class FetchReader {
 
   /** Drops the entry's result. Remote records are kept for the next `readPending`. */
   discard(entry: FetchEntry): void {
-    if (entry.answer !== this.#remote?.answerOf(entry)) release(entry.answer)
+    if (entry.answer !== this.#remote?.answerOf(entry)) releaseRecords(entry.answer)
     entry.answer = undefined
   }
 
@@ -131,8 +131,8 @@ export class FetchReader {
     return undefined
   }
 
-  #accept(entry: FetchEntry, limit: number, budget: ResponseBudget, answer: FetchAnswer): void {
-    if (this.#isCancelled) return release(answer)
+  #accept(entry: FetchEntry, limit: number, budget: ResponseBudget, answer: PartitionFetchResult): void {
+    if (this.#isCancelled) return releaseRecords(answer)
     entry.answer = answer
     budget.endRead(limit, recordBytesOf(answer))
     if (answer.readRemote !== undefined) {

@@ -1,6 +1,6 @@
 // Builds a Fetch response from the entries that were read.
 
-import type { FetchAnswer } from '../../partition/fetch.ts'
+import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
@@ -43,7 +43,7 @@ export class FetchResponseBuilder {
     this.#readCommitted = readCommitted
   }
 
-  add(entry: FetchEntry, answer: FetchAnswer): void {
+  add(entry: FetchEntry, answer: PartitionFetchResult): void {
     const { topic, topicId, partition } = entry
     const { records } = answer
     if (records !== undefined && partition !== undefined) {
@@ -75,7 +75,7 @@ export class FetchResponseBuilder {
     }
   }
 
-  #partitionData(entry: FetchEntry, answer: FetchAnswer): PartitionData {
+  #partitionData(entry: FetchEntry, answer: PartitionFetchResult): PartitionData {
     const { version } = this.#context
     const lacksCodec = version < ZSTD_SINCE && entry.partition?.config['compression.type'] === 'zstd'
     let errorCode = answer.error

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ObjectStoreError } from '../../objects/object-store.ts'
-import type { FetchAnswer } from '../../partition/fetch.ts'
+import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import { produced } from '../../partition/testing/asking.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
 import { FakeRemoteLog } from '../../partition/testing/fake-remote-log.ts'
@@ -30,7 +30,7 @@ async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
 
 const fetched = (...given: Parameters<typeof fetchOf>) => fetchOf(...given).fetch.run()
 
-const batches = (answers: readonly FetchAnswer[]): number[] =>
+const batches = (answers: readonly PartitionFetchResult[]): number[] =>
   answers.map(({ records }) => Math.round((records?.bytes ?? 0) / BATCH_BYTES))
 
 test('a pending remote read blocks no other partition, and its records are returned once they arrive', async (t) => {

@@ -1,13 +1,13 @@
 // The tiered storage reads of one fetch. They may use half of its bytes, so that neither remote nor local partitions starve.
 
-import type { FetchAnswer } from '../../partition/fetch.ts'
+import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import type { FetchEntry } from './fetch-entry.ts'
 
 export class RemoteFetch {
   readonly #bytesMax: number
   readonly #onArrived: () => void
   /** A result has no records until its remote read completes. */
-  readonly #answers = new Map<FetchEntry, FetchAnswer>()
+  readonly #answers = new Map<FetchEntry, PartitionFetchResult>()
   #reservedBytes = 0
   #inFlight = 0
 
@@ -25,12 +25,12 @@ export class RemoteFetch {
     return this.#reservedBytes
   }
 
-  answerOf(entry: FetchEntry): FetchAnswer | undefined {
+  answerOf(entry: FetchEntry): PartitionFetchResult | undefined {
     return this.#answers.get(entry)
   }
 
   /** Starts the remote read. If no bytes are left, the partition is left to a later fetch. */
-  begin(entry: FetchEntry, local: FetchAnswer): void {
+  begin(entry: FetchEntry, local: PartitionFetchResult): void {
     const read = local.readRemote
     const maxBytes = Math.max(0, Math.min(entry.maxBytes, this.#bytesMax - this.#reservedBytes))
     const minOneBatch = this.#answers.size === 0
@@ -38,7 +38,7 @@ export class RemoteFetch {
     this.#answers.set(entry, local)
     this.#reservedBytes += maxBytes
     this.#inFlight++
-    const arrived = (answer: FetchAnswer): void => {
+    const arrived = (answer: PartitionFetchResult): void => {
       this.#answers.set(entry, answer)
       this.#inFlight--
       this.#onArrived()

@@ -5,7 +5,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { RACK_AWARE_SELECTOR } from '../../base/config/replica-selector-configs.ts'
 import { Level } from '../../base/format-level.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
-import type { FetchAnswer, FetchRequest } from '../../partition/fetch.ts'
+import type { PartitionFetchResult, FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClusterView } from '../cluster-view.ts'
@@ -42,7 +42,7 @@ export class ReplicaSelector {
     return nearby.length === 0 ? undefined : new ReplicaSelector(cluster, nearby)
   }
 
-  fetch(partition: Partition, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
+  fetch(partition: Partition, request: FetchRequest): PartitionFetchResult | Promise<PartitionFetchResult> {
     if (!partition.isLeader) {
       const allowsFollower = this.#isNearby && this.#cluster.isInSyncHere(partition)
       return partition.fetch({ ...request, allowsFollower })

@@ -3,21 +3,21 @@
 import type { RequestOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
 import type { AclBindingFilter } from '../../security/acl-binding.ts'
-import { ruleHost } from '../../security/rule-host.ts'
+import { normalizeAclHost } from '../../security/rule-host.ts'
 import type { Services } from '../services.ts'
 
-export const NO_ACCESS_CONTROL =
+export const NO_AUTHORIZER_MESSAGE =
   'This node has no authorizer, so every client may do everything. Set authorizer.class.name to enforce ACLs.'
 
 export const hasAccessControl = ({ config }: Pick<Services, 'config'>): boolean =>
   config['authorizer.class.name'] !== ''
 
-export const ruleFilter = (asked: RequestOf<typeof describeAcls>): AclBindingFilter => ({
+export const aclFilterOf = (asked: RequestOf<typeof describeAcls>): AclBindingFilter => ({
   resourceType: asked.resourceTypeFilter,
   resourceName: asked.resourceNameFilter,
   patternType: asked.patternTypeFilter,
   principal: asked.principalFilter,
-  host: asked.hostFilter === null ? null : ruleHost(asked.hostFilter),
+  host: asked.hostFilter === null ? null : normalizeAclHost(asked.hostFilter),
   operation: asked.operation,
   permission: asked.permissionType,
 })

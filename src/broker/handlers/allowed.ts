@@ -1,6 +1,6 @@
 // Per-item authorization of a request: the authorized items are handled as if they were the whole request, and the others get an error.
 
-export interface Deciding<Item, Result> {
+export interface PerItemAuthorization<Item, Result> {
   /** Returns the error result for an unauthorized item, or undefined if it is authorized. */
   readonly refusalOf: (item: Item) => Result | undefined
   /** Handles the authorized items. Not called if all items were denied. */
@@ -8,9 +8,9 @@ export interface Deciding<Item, Result> {
 }
 
 /** Authorizes each item and acts on the allowed ones. Denied items come last in the result, as in Kafka. */
-export async function forAllowed<Item, Result>(
+export async function actOnAuthorized<Item, Result>(
   items: readonly Item[],
-  { refusalOf, act }: Deciding<Item, Result>,
+  { refusalOf, act }: PerItemAuthorization<Item, Result>,
 ): Promise<readonly Result[]> {
   const allowed: Item[] = []
   const refusals: Result[] = []

@@ -5,8 +5,8 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { forAllowed } from './allowed.ts'
-import { alterConfigsRefusal } from './config-rights.ts'
+import { actOnAuthorized } from './allowed.ts'
+import { alterConfigsAuthorizationError } from './config-rights.ts'
 import { logConfigChange } from './log-change.ts'
 
 type Request = RequestOf<typeof alterConfigs>
@@ -20,9 +20,9 @@ export async function changeConfigs<Changed extends Resource>(
   { resources, validateOnly }: { readonly resources: readonly Changed[]; readonly validateOnly: boolean },
   change: (allowed: readonly Changed[], options: { readonly validateOnly: boolean }) => Promise<readonly Result[]>,
 ): Promise<Response> {
-  const results = await forAllowed(resources, {
+  const results = await actOnAuthorized(resources, {
     refusalOf: (resource) => {
-      const error = alterConfigsRefusal(services.authorizer, context, resource)
+      const error = alterConfigsAuthorizationError(services.authorizer, context, resource)
       return error === undefined ? undefined : refused(resource, error)
     },
     act: (allowed) => change(allowed, { validateOnly }),

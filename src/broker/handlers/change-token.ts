@@ -3,17 +3,23 @@
 import type { ChangeToken } from '../../controller/token-commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestContext } from '../handler.ts'
-import { logTokenChange, NO_TIME, plainPrincipal, tokenRefusal, type TokenServices } from './delegation-tokens.ts'
+import {
+  logTokenChange,
+  NO_TOKEN_TIMESTAMP,
+  plainPrincipal,
+  tokenRequestError,
+  type TokenServices,
+} from './delegation-tokens.ts'
 
-export interface ChangedToken {
+export interface TokenChangeResponse {
   readonly errorCode: ErrorCode
   readonly expiryTimestampMs: number
   readonly throttleTimeMs: number
 }
 
-export const unchangedToken = (errorCode: ErrorCode): ChangedToken => ({
+export const tokenErrorResponse = (errorCode: ErrorCode): TokenChangeResponse => ({
   errorCode,
-  expiryTimestampMs: NO_TIME,
+  expiryTimestampMs: NO_TOKEN_TIMESTAMP,
   throttleTimeMs: 0,
 })
 
@@ -22,17 +28,17 @@ export async function changeToken(
   services: TokenServices,
   context: RequestContext,
   { secret, ...asked }: Omit<ChangeToken, 'id' | 'by'> & { readonly secret: Uint8Array },
-): Promise<ChangedToken> {
+): Promise<TokenChangeResponse> {
   const { controller, tokenSecrets } = services
-  const refusal = tokenRefusal(context)
-  if (refusal !== undefined) return unchangedToken(refusal)
-  if (!tokenSecrets.areEnabled) return unchangedToken(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
+  const refusal = tokenRequestError(context)
+  if (refusal !== undefined) return tokenErrorResponse(refusal)
+  if (!tokenSecrets.areEnabled) return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
   const id = tokenSecrets.idOf(secret)
-  if (id === undefined) return unchangedToken(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
+  if (id === undefined) return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
   const by = plainPrincipal(context.principal)
   const changed = await controller.changeToken({ id, by, ...asked })
   logTokenChange(services, context, asked.change === 'renew' ? 'renewed' : 'ended', changed)
   const { errorCode, token } = changed
-  if (token === null) return unchangedToken(errorCode)
+  if (token === null) return tokenErrorResponse(errorCode)
   return { errorCode, expiryTimestampMs: token.expiresMs, throttleTimeMs: 0 }
 }

@@ -1,14 +1,18 @@
 // The requester's authorized operations on the cluster, as reported by Metadata and DescribeCluster.
 
-import { authorizedOperations, NOT_REQUESTED } from '../../security/authorized-operations.ts'
-import { allowsOnCluster, type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
+import { allowsOnCluster, type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
 
-const NONE_TOLD = 0
+const NO_OPERATIONS = 0
 
 /** Returns a bit field. Without Describe on the cluster it is empty, even if other operations are allowed. */
-export function operationsOnCluster(authorizer: Authorizer, requester: Requester, isRequested: boolean): number {
-  if (!isRequested) return NOT_REQUESTED
-  if (!allowsOnCluster(quietly(authorizer), requester, AclOperation.describe)) return NONE_TOLD
-  return authorizedOperations(authorizer, requester, AclResource.cluster, CLUSTER_NAME)
+export function authorizedClusterOperations(
+  authorizer: Authorizer,
+  requester: Requester,
+  isRequested: boolean,
+): number {
+  if (!isRequested) return AUTHORIZED_OPERATIONS_OMITTED
+  if (!allowsOnCluster(withoutDenialLogging(authorizer), requester, AclOperation.describe)) return NO_OPERATIONS
+  return authorizedOperations(authorizer, requester, AclResource.cluster, CLUSTER_RESOURCE_NAME)
 }

@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
 
 /** Kafka's config resource types. Any other type is rejected later as invalid. */
 const TOPIC = 2
@@ -12,7 +12,7 @@ const CLIENT_METRICS = 16
 const GROUP = 32
 
 /** Returns the authorization error, or undefined if the operation is allowed. */
-export function configRefusal(
+export function configAuthorizationError(
   authorizer: Authorizer,
   requester: Requester,
   operation: AclOperation,
@@ -28,7 +28,7 @@ export function configRefusal(
     case BROKER:
     case BROKER_LOGGER:
     case CLIENT_METRICS:
-      return unless(AclResource.cluster, CLUSTER_NAME, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+      return unless(AclResource.cluster, CLUSTER_RESOURCE_NAME, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     default:
       return undefined
   }
@@ -44,12 +44,12 @@ interface AlteredResource {
  * Returns undefined if the change is authorized. The broker writes dead letters without an ACL check, so setting a group's
  * dead-letter topic needs Write on it. Otherwise the owner of any queue could inject records into other groups' dead-letter topics.
  */
-export function alterConfigsRefusal(
+export function alterConfigsAuthorizationError(
   authorizer: Authorizer,
   requester: Requester,
   resource: AlteredResource,
 ): ErrorCode | undefined {
-  const refusal = configRefusal(authorizer, requester, AclOperation.alterConfigs, resource)
+  const refusal = configAuthorizationError(authorizer, requester, AclOperation.alterConfigs, resource)
   if (refusal !== undefined || resource.resourceType !== GROUP) return refusal
   const isAllowed = resource.configs
     .filter(({ name }) => name === 'errors.deadletterqueue.topic.name')

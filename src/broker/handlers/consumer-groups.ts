@@ -1,7 +1,7 @@
 // ConsumerGroupHeartbeat (0-1) and ConsumerGroupDescribe (0-1): the ACLs of the consumer protocol (KIP-848). The group coordinator does
 // the rest.
 
-import { type ConsumerGroupDescription, undescribedConsumerGroup } from '../../groups/consumer/describe.ts'
+import { type ConsumerGroupDescription, consumerGroupDescribeError } from '../../groups/consumer/describe.ts'
 import { consumerHeartbeat, type ConsumerHeartbeatResponse } from '../../groups/consumer/heartbeat.ts'
 import type { ConsumerHeartbeatRequest } from '../../groups/consumer/heartbeat-request.ts'
 import { PatternMatcher } from '../../groups/consumer/pattern-matcher.ts'
@@ -10,7 +10,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'
 import { authorizedOperations } from '../../security/authorized-operations.ts'
-import { quietly } from '../../security/authorizer.ts'
+import { withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
@@ -53,12 +53,12 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<ConsumerHeartbe
     if (request.groupId === '') {
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'groupId must not be empty.' }
     }
-    const { shard, errorCode } = groups.route(request.groupId)
+    const { coordinatorPartition: shard, errorCode } = groups.route(request.groupId)
     if (shard === undefined) return { errorCode }
     return consumerHeartbeat(shard.host, request, {
       ...groupRequestContext(context),
       matcher: this.#matcher,
-      mayDescribe: (topic) => quietly(authorizer).allows(context, describe, AclResource.topic, topic),
+      mayDescribe: (topic) => withoutDenialLogging(authorizer).allows(context, describe, AclResource.topic, topic),
     })
   }
 
@@ -89,13 +89,13 @@ export class ConsumerGroupDescribeHandler implements ApiHandler<DescribeRequest,
   }
 
   failed({ groupIds }: DescribeRequest, errorCode: ErrorCode): DescribeResponse {
-    return { groups: groupIds.map((id) => undescribedConsumerGroup(id, new GroupError(errorCode))) }
+    return { groups: groupIds.map((id) => consumerGroupDescribeError(id, new GroupError(errorCode))) }
   }
 
   async #describe(context: RequestContext, groupId: string): Promise<ConsumerGroupDescription> {
     const { authorizer, groups } = this.#services
     const refused = (errorCode: ErrorCode, message: string | null = null) =>
-      undescribedConsumerGroup(groupId, new GroupError(errorCode, message))
+      consumerGroupDescribeError(groupId, new GroupError(errorCode, message))
     if (!authorizer.allows(context, describe, AclResource.group, groupId)) {
       return refused(ErrorCode.GROUP_AUTHORIZATION_FAILED)
     }

@@ -3,10 +3,10 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createAcls } from '../../protocol/messages/create-acls.ts'
-import { ruleText } from '../../security/acl-binding.ts'
-import { ruleHost } from '../../security/rule-host.ts'
+import { formatAclBinding } from '../../security/acl-binding.ts'
+import { normalizeAclHost } from '../../security/rule-host.ts'
 import type { RequestContext } from '../handler.ts'
-import { hasAccessControl, NO_ACCESS_CONTROL } from './acl-requests.ts'
+import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 
@@ -18,16 +18,16 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     if (!hasAccessControl(this.services)) {
-      return refused(request, ErrorCode.SECURITY_DISABLED, NO_ACCESS_CONTROL)
+      return refused(request, ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER_MESSAGE)
     }
     const rules = request.creations.map(({ resourcePatternType, permissionType, ...rule }) => ({
       ...rule,
-      host: ruleHost(rule.host),
+      host: normalizeAclHost(rule.host),
       patternType: resourcePatternType,
       permission: permissionType,
     }))
     const results = await this.services.controller.createAccessRules(rules)
-    const asked = rules.map((rule, i) => [ruleText(rule), results[i]?.errorCode] as const)
+    const asked = rules.map((rule, i) => [formatAclBinding(rule), results[i]?.errorCode] as const)
     logChange(this.services, context, 'aclsCreated', asked)
     return { throttleTimeMs: 0, results }
   }

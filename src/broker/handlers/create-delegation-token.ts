@@ -9,7 +9,13 @@ import { type Principal, principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { logTokenChange, NO_TIME, plainPrincipal, tokenRefusal, type TokenServices } from './delegation-tokens.ts'
+import {
+  logTokenChange,
+  NO_TOKEN_TIMESTAMP,
+  plainPrincipal,
+  tokenRequestError,
+  type TokenServices,
+} from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof createDelegationToken>
 type Response = ResponseInputOf<typeof createDelegationToken>
@@ -26,7 +32,7 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { controller, tokenSecrets, authorizer } = this.#services
-    const refusal = tokenRefusal(context)
+    const refusal = tokenRequestError(context)
     if (refusal !== undefined) return this.failed(request, refusal, context)
     const requester = plainPrincipal(context.principal)
     const owner = ownerOf(request, context)
@@ -67,9 +73,9 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
       principalName: owner.name,
       tokenRequesterPrincipalType: context.principal.type,
       tokenRequesterPrincipalName: context.principal.name,
-      issueTimestampMs: NO_TIME,
-      expiryTimestampMs: NO_TIME,
-      maxTimestampMs: NO_TIME,
+      issueTimestampMs: NO_TOKEN_TIMESTAMP,
+      expiryTimestampMs: NO_TOKEN_TIMESTAMP,
+      maxTimestampMs: NO_TOKEN_TIMESTAMP,
       tokenId: '',
       hmac: new Uint8Array(0),
       throttleTimeMs: 0,

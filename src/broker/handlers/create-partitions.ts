@@ -8,14 +8,14 @@ import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { forAllowed } from './allowed.ts'
-import { untilOpen } from './until-open.ts'
+import { actOnAuthorized } from './allowed.ts'
+import { waitForPartitionsOpen } from './until-open.ts'
 
 type Request = RequestOf<typeof createPartitions>
 type Response = ResponseInputOf<typeof createPartitions>
 
 /** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
-const REFUSABLE_SINCE = 3
+const QUOTA_ERROR_SINCE = 3
 
 export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -25,15 +25,15 @@ export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
     const { authorizer, controller } = this.services
     const { topics, timeoutMs, validateOnly } = request
     const { alter } = AclOperation
-    const results = await forAllowed(topics, {
+    const results = await actOnAuthorized(topics, {
       refusalOf: ({ name, count }) => {
         if (!authorizer.allows(context, alter, AclResource.topic, name)) {
           return refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         }
         const before = controller.image.topics.get(name)?.partitions.length ?? count
         const further = Math.max(0, count - before)
-        const refusable = context.version >= REFUSABLE_SINCE
-        return validateOnly || context.charge?.mayChange(further, { refusable }) !== false
+        const refusable = context.version >= QUOTA_ERROR_SINCE
+        return validateOnly || context.charge?.mayMutatePartitions(further, { refusable }) !== false
           ? undefined
           : refused(name, ErrorCode.THROTTLING_QUOTA_EXCEEDED)
       },
@@ -45,7 +45,7 @@ export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
       const totals = new Map(topics.map(({ name, count }) => [name, count]))
       const asked = results.map(({ name, errorCode }) => [`${name} to ${totals.get(name)}`, errorCode] as const)
       logChange(this.services, context, 'partitionsAdded', asked)
-      await untilOpen(this.services, names, timeoutMs)
+      await waitForPartitionsOpen(this.services, names, timeoutMs)
     }
     return {
       throttleTimeMs: 0,

@@ -7,13 +7,13 @@ import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createTopics } from '../../protocol/messages/create-topics.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { forAllowed } from './allowed.ts'
-import { untilOpen } from './until-open.ts'
+import { actOnAuthorized } from './allowed.ts'
+import { waitForPartitionsOpen } from './until-open.ts'
 
 type Request = RequestOf<typeof createTopics>
 type Response = ResponseInputOf<typeof createTopics>
@@ -23,7 +23,7 @@ type TopicAnswer = Response['topics'][number]
 const STEPS_PER_TOPIC = 0.2
 
 /** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
-const REFUSABLE_SINCE = 6
+const QUOTA_ERROR_SINCE = 6
 
 export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -35,8 +35,8 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
     const { authorizer, controller } = this.services
     const { topics, timeoutMs, validateOnly } = request
     const { create } = AclOperation
-    const anyName = allowsOnCluster(quietly(authorizer), context, create)
-    const results = await forAllowed(topics, {
+    const anyName = allowsOnCluster(withoutDenialLogging(authorizer), context, create)
+    const results = await actOnAuthorized(topics, {
       refusalOf: (topic) => {
         const { name } = topic
         if (!anyName && !authorizer.allows(context, create, AclResource.topic, name)) {
@@ -53,7 +53,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
     if (!validateOnly) {
       const asked = results.map(({ name, errorCode }) => [name, errorCode] as const)
       logChange(this.services, context, 'topicsCreated', asked)
-      await untilOpen(this.services, names, timeoutMs)
+      await waitForPartitionsOpen(this.services, names, timeoutMs)
     }
     const answers: TopicAnswer[] = []
     const turns = new Turns(this.services.env.timers)
@@ -67,7 +67,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
   #mayCreate({ charge, version }: RequestContext, { numPartitions, assignments }: Request['topics'][number]): boolean {
     const given = Math.max(numPartitions, assignments.length)
     const partitions = given > 0 ? given : this.services.config['num.partitions']
-    return charge?.mayChange(partitions, { refusable: version >= REFUSABLE_SINCE }) !== false
+    return charge?.mayMutatePartitions(partitions, { refusable: version >= QUOTA_ERROR_SINCE }) !== false
   }
 
   failed(request: Request, error: ErrorCode): Response {
@@ -79,7 +79,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
     const { name, topicId, errorCode } = result
     const { describeConfigs } = AclOperation
     const ok = errorCode === ErrorCode.NONE
-    if (ok && !quietly(authorizer).allows(context, describeConfigs, AclResource.topic, name)) {
+    if (ok && !withoutDenialLogging(authorizer).allows(context, describeConfigs, AclResource.topic, name)) {
       const topicConfigErrorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       return { name, topicId, errorCode, errorMessage: null, topicConfigErrorCode, configs: [] }
     }

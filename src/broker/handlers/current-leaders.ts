@@ -3,7 +3,7 @@
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { ClusterView, KnownLeader, NodeAddress } from '../cluster-view.ts'
 import type { RequestContext } from '../handler.ts'
-import type { AskedPartition } from './find-partition.ts'
+import type { RequestedPartition } from './find-partition.ts'
 
 const NO_LEADER: KnownLeader = { leaderId: -1, leaderEpoch: -1 }
 
@@ -18,27 +18,27 @@ export class CurrentLeaders {
   }
 
   /** The leader id and epoch are -1 if no leader is known. */
-  find(of: AskedPartition): KnownLeader {
-    return this.#tell(this.#leadership(of))
+  find(of: RequestedPartition): KnownLeader {
+    return this.#addEndpoint(this.#leadership(of))
   }
 
   /**
    * Like `find`, but never returns this node. During a leadership transfer this node is still the leader but rejects writes. A client
    * that is redirected back here (franz-go) retries at once, and soon exhausts its retries.
    */
-  findOther(of: AskedPartition): KnownLeader {
+  findOther(of: RequestedPartition): KnownLeader {
     const leadership = this.#leadership(of)
-    return leadership.leaderId === this.#cluster.nodeId ? NO_LEADER : this.#tell(leadership)
+    return leadership.leaderId === this.#cluster.nodeId ? NO_LEADER : this.#addEndpoint(leadership)
   }
 
   /** Looks the topic up by id if that is non-zero, otherwise by name. */
-  #leadership(of: AskedPartition): KnownLeader {
+  #leadership(of: RequestedPartition): KnownLeader {
     const { image } = this.#cluster.metadata
     const topic = of.topicId === ZERO_UUID ? image.topics.get(of.topic) : image.topicsById.get(of.topicId)
     return topic === undefined ? NO_LEADER : this.#cluster.leadership(topic, of.index)
   }
 
-  #tell(leadership: KnownLeader): KnownLeader {
+  #addEndpoint(leadership: KnownLeader): KnownLeader {
     const node = this.#cluster.node(leadership.leaderId, this.#listener)
     if (node !== undefined) this.#endpoints.set(node.nodeId, node)
     return leadership

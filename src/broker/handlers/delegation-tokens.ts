@@ -10,10 +10,10 @@ import type { Services } from '../services.ts'
 
 export type TokenServices = Pick<Services, 'controller' | 'tokenSecrets' | 'env' | 'authorizer'>
 
-export const NO_TIME = -1
+export const NO_TOKEN_TIMESTAMP = -1
 
 /** Returns an error if the client is anonymous, is not a user or authenticated with a token; otherwise undefined. */
-export function tokenRefusal({ principal }: RequestContext): ErrorCode | undefined {
+export function tokenRequestError({ principal }: RequestContext): ErrorCode | undefined {
   const { type, name, isByToken } = principal
   const isKnown = type === ANONYMOUS.type && name !== ANONYMOUS.name && isByToken !== true
   return isKnown ? undefined : ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED

@@ -3,9 +3,9 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteAcls } from '../../protocol/messages/delete-acls.ts'
-import { ruleText } from '../../security/acl-binding.ts'
+import { formatAclBinding } from '../../security/acl-binding.ts'
 import type { RequestContext } from '../handler.ts'
-import { hasAccessControl, NO_ACCESS_CONTROL, ruleFilter } from './acl-requests.ts'
+import { hasAccessControl, NO_AUTHORIZER_MESSAGE, aclFilterOf } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 
@@ -19,14 +19,14 @@ export class DeleteAclsHandler extends BrokerHandler<Request, Response> {
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     if (!hasAccessControl(this.services)) {
-      return refused(request, ErrorCode.SECURITY_DISABLED, NO_ACCESS_CONTROL)
+      return refused(request, ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER_MESSAGE)
     }
     const { controller } = this.services
-    const filters = request.filters.map(ruleFilter)
+    const filters = request.filters.map(aclFilterOf)
     const results = await controller.deleteAccessRules(filters)
     // After a timeout only the filter is known, not the ACLs that it matched.
     const asked = results.flatMap(({ errorCode, rules }, i) => {
-      const texts = errorCode === ErrorCode.NONE ? rules.map(ruleText) : [JSON.stringify(filters[i])]
+      const texts = errorCode === ErrorCode.NONE ? rules.map(formatAclBinding) : [JSON.stringify(filters[i])]
       return texts.map((text) => [text, errorCode] as const)
     })
     logChange(this.services, context, 'aclsDeleted', asked)

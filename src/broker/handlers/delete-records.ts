@@ -7,7 +7,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { findPartition, type AskedPartition } from './find-partition.ts'
+import { findPartition, type RequestedPartition } from './find-partition.ts'
 import { type AuditedItem, logChange } from './log-change.ts'
 import { localWaitMs, withTimeout } from './with-timeout.ts'
 
@@ -62,12 +62,12 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
     }
   }
 
-  #hasFollowers({ topic, index }: AskedPartition): boolean {
+  #hasFollowers({ topic, index }: RequestedPartition): boolean {
     const replicas = this.services.controller.image.topics.get(topic)?.partitions[index]?.replicas
     return replicas !== undefined && replicas.length > 1
   }
 
-  async #delete(context: RequestContext, of: AskedPartition, offset: number): Promise<Deletion> {
+  async #delete(context: RequestContext, of: RequestedPartition, offset: number): Promise<Deletion> {
     const { topic, index } = of
     const partition = findPartition(this.services, context, AclOperation.delete, of)
     if (typeof partition === 'number') return { answer: refused(index, partition), changes: [] }

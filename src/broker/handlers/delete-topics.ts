@@ -6,12 +6,12 @@ import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { forAllowed } from './allowed.ts'
+import { actOnAuthorized } from './allowed.ts'
 
 type Request = RequestOf<typeof deleteTopics>
 type Response = ResponseInputOf<typeof deleteTopics>
@@ -19,7 +19,7 @@ type Response = ResponseInputOf<typeof deleteTopics>
 /** Clients of earlier versions do not know TOPIC_DELETION_DISABLED. */
 const DISABLED_SINCE = 3
 /** Clients of earlier versions do not know THROTTLING_QUOTA_EXCEEDED. */
-const REFUSABLE_SINCE = 5
+const QUOTA_ERROR_SINCE = 5
 
 export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -36,14 +36,14 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
       return this.failed(request, disabled ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST)
     }
     const { authorizer, controller } = this.services
-    const anyTopic = allowsOnCluster(quietly(authorizer), context, AclOperation.delete)
+    const anyTopic = allowsOnCluster(withoutDenialLogging(authorizer), context, AclOperation.delete)
     const keys = keysOf(context, request)
     // The client may know of a topic before this node does, so catch up on metadata before authorizing.
     if (!anyTopic && keys.some((key) => this.#topicOf(key) === undefined)) {
       const { errorCode } = await controller.catchUp()
       if (errorCode !== ErrorCode.NONE) return this.failed(request, errorCode)
     }
-    const results = await forAllowed(keys, {
+    const results = await actOnAuthorized(keys, {
       refusalOf: (key) => (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
       act: (allowed) => controller.deleteTopics(allowed),
     })
@@ -62,7 +62,7 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
 
   #overQuota({ charge, version }: RequestContext, key: TopicKey): DeleteTopicResult | undefined {
     const partitions = this.#topicOf(key)?.partitions.length ?? 0
-    return charge?.mayChange(partitions, { refusable: version >= REFUSABLE_SINCE }) === false
+    return charge?.mayMutatePartitions(partitions, { refusable: version >= QUOTA_ERROR_SINCE }) === false
       ? refused(key, ErrorCode.THROTTLING_QUOTA_EXCEEDED)
       : undefined
   }

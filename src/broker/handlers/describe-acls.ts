@@ -4,9 +4,9 @@ import { getOrInsert } from '../../base/get-or-insert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
-import { type AclBinding, filterProblem } from '../../security/acl-binding.ts'
+import { type AclBinding, aclFilterProblem } from '../../security/acl-binding.ts'
 import type { RequestContext } from '../handler.ts'
-import { hasAccessControl, NO_ACCESS_CONTROL, ruleFilter } from './acl-requests.ts'
+import { hasAccessControl, NO_AUTHORIZER_MESSAGE, aclFilterOf } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
 
 type Request = RequestOf<typeof describeAcls>
@@ -18,10 +18,10 @@ export class DescribeAclsHandler extends BrokerHandler<Request, Response> {
 
   handle(_context: RequestContext, request: Request): Response {
     if (!hasAccessControl(this.services)) {
-      return refused(ErrorCode.SECURITY_DISABLED, NO_ACCESS_CONTROL)
+      return refused(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER_MESSAGE)
     }
-    const filter = ruleFilter(request)
-    const problem = filterProblem(filter)
+    const filter = aclFilterOf(request)
+    const problem = aclFilterProblem(filter)
     if (problem !== undefined) return refused(ErrorCode.INVALID_REQUEST, `${problem}.`)
     const { accessRules } = this.services.controller.image
     const resources = byResource(accessRules.matching(filter))

@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { operationsOnCluster } from './cluster-operations.ts'
+import { authorizedClusterOperations } from './cluster-operations.ts'
 
 type Request = RequestOf<typeof describeCluster>
 type Response = ResponseInputOf<typeof describeCluster>
@@ -47,7 +47,7 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
         isFenced: !nodes.some((node) => node.nodeId === nodeId),
         machine: controller.image.members.get(asNodeId(nodeId))?.machine ?? null,
       })),
-      clusterAuthorizedOperations: operationsOnCluster(
+      clusterAuthorizedOperations: authorizedClusterOperations(
         this.services.authorizer,
         context,
         request.includeClusterAuthorizedOperations,

@@ -16,7 +16,7 @@ import type { describeConfigs } from '../../protocol/messages/describe-configs.t
 import { AclOperation } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { configRefusal } from './config-rights.ts'
+import { configAuthorizationError } from './config-rights.ts'
 
 type Request = RequestOf<typeof describeConfigs>
 type Response = ResponseInputOf<typeof describeConfigs>
@@ -57,7 +57,7 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
 
   #describe(context: RequestContext, resource: Asked): DescribedConfig[] | Refusal {
     const { authorizer } = this.services
-    const error = configRefusal(authorizer, context, AclOperation.describeConfigs, resource)
+    const error = configAuthorizationError(authorizer, context, AclOperation.describeConfigs, resource)
     if (error !== undefined) return { error, message: errorMessage(error) ?? '' }
     const { resourceType, resourceName, configurationKeys } = resource
     const names = configurationKeys === null || configurationKeys.length === 0 ? undefined : configurationKeys

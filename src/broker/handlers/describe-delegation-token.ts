@@ -3,13 +3,13 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeDelegationToken } from '../../protocol/messages/describe-delegation-token.ts'
-import { quietly } from '../../security/authorizer.ts'
-import { belongsTo, type DelegationToken } from '../../security/delegation-token.ts'
+import { withoutDenialLogging } from '../../security/authorizer.ts'
+import { isTokenOwnerOrRenewer, type DelegationToken } from '../../security/delegation-token.ts'
 import { type Principal, principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { tokenRefusal, type TokenServices } from './delegation-tokens.ts'
+import { tokenRequestError, type TokenServices } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof describeDelegationToken>
 type Response = ResponseInputOf<typeof describeDelegationToken>
@@ -29,7 +29,7 @@ export class DescribeDelegationTokenHandler implements ApiHandler<Request, Respo
 
   handle(context: RequestContext, request: Request): Response {
     const { controller, tokenSecrets, env } = this.#services
-    const refusal = tokenRefusal(context)
+    const refusal = tokenRequestError(context)
     if (refusal !== undefined) return this.failed(request, refusal)
     if (!tokenSecrets.areEnabled) {
       return this.failed(request, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
@@ -39,7 +39,7 @@ export class DescribeDelegationTokenHandler implements ApiHandler<Request, Respo
     const tokens = [...controller.image.delegationTokens.values()].filter(
       (token) =>
         token.expiresMs > nowMs &&
-        (owners.length === 0 || owners.some((owner) => belongsTo(token, owner))) &&
+        (owners.length === 0 || owners.some((owner) => isTokenOwnerOrRenewer(token, owner))) &&
         this.#maySee(context, token),
     )
     return {
@@ -60,8 +60,8 @@ export class DescribeDelegationTokenHandler implements ApiHandler<Request, Respo
   }
 
   #maySee(context: RequestContext, token: DelegationToken): boolean {
-    if (belongsTo(token, context.principal)) return true
-    const authorizer = quietly(this.#services.authorizer)
+    if (isTokenOwnerOrRenewer(token, context.principal)) return true
+    const authorizer = withoutDenialLogging(this.#services.authorizer)
     return (
       authorizer.allows(context, AclOperation.describe, AclResource.delegationToken, token.id) ||
       authorizer.allows(context, AclOperation.describeTokens, AclResource.user, principalText(token.owner))

@@ -49,7 +49,7 @@ export class DescribeLogDirsHandler extends BrokerHandler<Request, Response> {
   #topics(request: Request): TopicAnswer[] {
     const topics = new Map<string, TopicAnswer['partitions'][number][]>()
     const { tiers } = this.services.controller.image
-    for (const { topic, index, log } of this.#asked(request)) {
+    for (const { topic, index, log } of this.#requestedPartitions(request)) {
       const tier = tiers.get(log.id)
       getOrInsert(topics, topic, () => []).push({
         partitionIndex: index,
@@ -63,7 +63,7 @@ export class DescribeLogDirsHandler extends BrokerHandler<Request, Response> {
   }
 
   /** The requested partitions that are on this node. Named ones are looked up directly, without a scan. */
-  *#asked({ topics }: Request): Iterable<Partition> {
+  *#requestedPartitions({ topics }: Request): Iterable<Partition> {
     const { partitions } = this.services
     if (topics === null) yield* partitions.all()
     for (const { topic, partitions: indexes } of topics ?? []) {

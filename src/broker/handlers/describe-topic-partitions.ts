@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeTopicPartitions } from '../../protocol/messages/describe-topic-partitions.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations } from '../../security/authorized-operations.ts'
-import { quietly } from '../../security/authorizer.ts'
+import { withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -36,7 +36,7 @@ export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Respo
     }
     const limit = Math.max(1, Math.min(PARTITIONS_MAX, request.responsePartitionLimit))
     const own = this.services.authorizer
-    const authorizer = all ? quietly(own) : own
+    const authorizer = all ? withoutDenialLogging(own) : own
     const { describe } = AclOperation
     const names: string[] = []
     const refusals: TopicAnswer[] = []

@@ -19,8 +19,8 @@ type TopicAsked = { readonly topic: string; readonly partitions: readonly number
 const PREFERRED = 0
 const UNCLEAN = 1
 /** Earlier versions have no top-level error code. */
-const ERROR_FOR_ALL_SINCE = 1
-const AT_ONCE_MAX = 16
+const TOP_LEVEL_ERROR_SINCE = 1
+const CONCURRENT_ELECTIONS_MAX = 16
 
 export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -53,7 +53,7 @@ export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
       topic,
       partitionResult: partitions.map((partitionId) => ({ partitionId, errorCode })),
     }))
-    const forAll = context.version >= ERROR_FOR_ALL_SINCE ? errorCode : ErrorCode.NONE
+    const forAll = context.version >= TOP_LEVEL_ERROR_SINCE ? errorCode : ErrorCode.NONE
     return { throttleTimeMs: 0, errorCode: forAll, replicaElectionResults }
   }
 
@@ -87,7 +87,7 @@ export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
         results.partitionResult[i] = { partitionId: partition, ...answer }
       }
     }
-    await Promise.all(Array.from({ length: AT_ONCE_MAX }, electEach))
+    await Promise.all(Array.from({ length: CONCURRENT_ELECTIONS_MAX }, electEach))
     return answers
   }
 

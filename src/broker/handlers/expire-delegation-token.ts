@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { expireDelegationToken } from '../../protocol/messages/expire-delegation-token.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { changeToken, unchangedToken } from './change-token.ts'
+import { changeToken, tokenErrorResponse } from './change-token.ts'
 import type { TokenServices } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof expireDelegationToken>
@@ -24,6 +24,6 @@ export class ExpireDelegationTokenHandler implements ApiHandler<Request, Respons
   }
 
   failed(_request: Request, errorCode: ErrorCode): Response {
-    return unchangedToken(errorCode)
+    return tokenErrorResponse(errorCode)
   }
 }

@@ -11,7 +11,7 @@ import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-respons
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
 import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
-import { Accepted, type Handled, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
+import { Accepted, type HandlerReturn, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { PartitionFinder } from './find-partition.ts'
@@ -33,7 +33,7 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
     'of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a session. A response in a ' +
     'session takes records from no further partition once it has both 8 MiB and `fetch.min.bytes`.'
 
-  handle(context: RequestContext, request: Request): Handled<FetchResponse> {
+  handle(context: RequestContext, request: Request): HandlerReturn<FetchResponse> {
     if (request.replicaId >= 0 || request.replicaState.replicaId >= 0) {
       return this.failed(request, ErrorCode.INVALID_REQUEST)
     }
@@ -95,7 +95,7 @@ class FetchCall implements FetchSource {
     return new PartitionFinder(this.#services, this.#context, AclOperation.read)
   }
 
-  start(): Handled<FetchResponse> {
+  start(): HandlerReturn<FetchResponse> {
     try {
       const running = this.#operation.run()
       if (running === undefined) return this.#respond()
@@ -106,7 +106,7 @@ class FetchCall implements FetchSource {
     }
   }
 
-  async #respondAfter(running: Promise<void>): Promise<Outcome<FetchResponse>> {
+  async #respondAfter(running: Promise<void>): Promise<HandlerOutcome<FetchResponse>> {
     const operation = this.#operation
     const unsubscribe = this.#context.onConnectionClosed(() => operation.abort())
     try {
@@ -135,7 +135,7 @@ class FetchCall implements FetchSource {
     const response = new FetchResponseBuilder(cluster, this.#context, this.#consumer.readCommitted)
     for (const entry of pending) {
       const { answer } = entry
-      if (answer !== undefined && (isFull || entry.isNews(answer))) response.add(entry, answer)
+      if (answer !== undefined && (isFull || entry.mustBeSent(answer))) response.add(entry, answer)
     }
     if (session.state === 'new') fetchSessions.admit(session)
     this.#operation.commit()

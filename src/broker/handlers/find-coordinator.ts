@@ -6,12 +6,12 @@ import { ErrorCode, errorMessage as messageOf } from '../../protocol/error-codes
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
-import { shortened } from '../../security/audit.ts'
+import { truncateForAudit } from '../../security/audit.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { untilOpen } from './until-open.ts'
+import { waitForPartitionsOpen } from './until-open.ts'
 
 type Request = RequestOf<typeof findCoordinator>
 type Response = ResponseInputOf<typeof findCoordinator>
@@ -69,13 +69,13 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
       const message = `The coordinator type ${keyType} is not supported; use 0 (group) or 1 (transaction).`
       return refused(key, ErrorCode.INVALID_REQUEST, message)
     }
-    const tooEarly = keyType === TRANSACTION ? await this.#refusalByLevel(context, key) : undefined
+    const tooEarly = keyType === TRANSACTION ? await this.#checkFeatureLevel(context, key) : undefined
     if (tooEarly !== undefined) return tooEarly
     const { groups, transactions, controller, cluster } = this.services
     const [coordinator, topicName] = keyType === GROUP ? [groups, OFFSETS_TOPIC] : [transactions, TRANSACTIONS_TOPIC]
     const { errorCode, errorMessage, partition } = await coordinator.findCoordinator(key)
     if (errorCode !== ErrorCode.NONE) return refused(key, errorCode, errorMessage)
-    await untilOpen(this.services, [topicName])
+    await waitForPartitionsOpen(this.services, [topicName])
     const topic = controller.image.topics.get(topicName)
     const leader = topic === undefined ? -1 : cluster.leadership(topic, partition).leaderId
     const node = cluster.node(leader, context.listener)
@@ -85,7 +85,7 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   }
 
   /** Returns an error result unless the active feature level supports transactions. */
-  async #refusalByLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
+  async #checkFeatureLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
     const { controller } = this.services
     const hasLevel = (): boolean => levelOf(controller.image) >= Level.TRANSACTIONS
     if (hasLevel()) return undefined
@@ -97,7 +97,7 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     this.#quietLog.warn('a transactional producer was refused: the feature level is too low', {
       client: context.clientHost,
       clientId: context.clientId,
-      transactionalId: shortened(key),
+      transactionalId: truncateForAudit(key),
     })
     // librdkafka and the Java client both treat this error as fatal and show its message. librdkafka retries most others for ever.
     return refused(key, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, NEEDS_UPGRADE)

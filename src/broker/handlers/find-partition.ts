@@ -9,7 +9,7 @@ import type { Services } from '../services.ts'
 
 type FinderServices = Pick<Services, 'partitions' | 'controller' | 'authorizer'>
 
-export interface AskedPartition {
+export interface RequestedPartition {
   /** Ignored if `topicId` is set. */
   readonly topic: string
   /** Zero in API versions that use topic names. */
@@ -27,7 +27,7 @@ export function findPartition(
   requester: Requester,
   /** The operation to authorize. Undefined if a cluster-level ACL already allows the access. */
   operation: AclOperation | undefined,
-  { topic, topicId, index }: AskedPartition,
+  { topic, topicId, index }: RequestedPartition,
 ): Partition | ErrorCode {
   const { partitions, controller, authorizer } = services
   const isAllowed = (name: string): boolean =>
@@ -55,7 +55,7 @@ export class PartitionFinder {
   readonly #requester: Requester
   readonly #operation: AclOperation
   /** The last partition that was found and authorized. */
-  #last: AskedPartition | undefined
+  #last: RequestedPartition | undefined
   #siblings: readonly (Partition | undefined)[] | undefined
 
   constructor(services: FinderServices, requester: Requester, operation: AclOperation) {
@@ -64,7 +64,7 @@ export class PartitionFinder {
     this.#operation = operation
   }
 
-  find(asked: AskedPartition): Partition | ErrorCode {
+  find(asked: RequestedPartition): Partition | ErrorCode {
     const last = this.#last
     if (last !== undefined && asked.topicId === last.topicId && asked.topic === last.topic) {
       const sibling = this.#siblings?.[asked.index]

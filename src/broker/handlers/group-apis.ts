@@ -13,16 +13,16 @@ import type {
   ListGroupsRequest,
   ListGroupsResponse,
 } from '../../groups/group-api.ts'
-import { refusedCommit } from '../../groups/offset-commit.ts'
+import { offsetCommitErrorResponse } from '../../groups/offset-commit.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { authorizedOperations } from '../../security/authorized-operations.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { forAllowed } from './allowed.ts'
+import { actOnAuthorized } from './allowed.ts'
 import { logChange } from './log-change.ts'
-import { fetchFailed, GroupOffsets, type GroupServices } from './group-offsets.ts'
+import { offsetFetchErrorResponse, GroupOffsets, type GroupServices } from './group-offsets.ts'
 
 type Call<Request, Response> = (
   request: Request,
@@ -72,9 +72,9 @@ async function listGroups(
   const answer = await groups.listGroups(request, asCoordinator)
   const { describe } = AclOperation
   // Describe on the cluster allows listing all groups.
-  if (allowsOnCluster(quietly(authorizer), context, describe)) return answer
+  if (allowsOnCluster(withoutDenialLogging(authorizer), context, describe)) return answer
   const known = answer.groups.filter(({ groupId }) =>
-    quietly(authorizer).allows(context, describe, AclResource.group, groupId),
+    withoutDenialLogging(authorizer).allows(context, describe, AclResource.group, groupId),
   )
   return { ...answer, groups: known }
 }
@@ -86,7 +86,7 @@ async function describeGroups(
   asCoordinator: GroupRequestContext,
 ): Promise<DescribeGroupsResponse> {
   const { group: resource } = AclResource
-  const described = await forAllowed(request.groups, {
+  const described = await actOnAuthorized(request.groups, {
     refusalOf: (groupId) =>
       authorizer.allows(context, AclOperation.describe, resource, groupId)
         ? undefined
@@ -112,7 +112,7 @@ async function deleteGroups(
   context: RequestContext,
   asCoordinator: GroupRequestContext,
 ): Promise<DeleteGroupsResponse> {
-  const results = await forAllowed(request.groupsNames, {
+  const results = await actOnAuthorized(request.groupsNames, {
     refusalOf: (groupId) =>
       authorizer.allows(context, AclOperation.delete, AclResource.group, groupId)
         ? undefined
@@ -187,8 +187,8 @@ export function groupApiHandlers(services: GroupServices): {
       (request, _, as) => groups.leaveGroup(request, as),
       (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, members: [] }),
     ),
-    offsetCommit: { ...inGroup(read, offsets.commit, refusedCommit), notes: COMMIT_NOTES },
-    offsetFetch: handler(offsets.fetch, fetchFailed),
+    offsetCommit: { ...inGroup(read, offsets.commit, offsetCommitErrorResponse), notes: COMMIT_NOTES },
+    offsetFetch: handler(offsets.fetch, offsetFetchErrorResponse),
     listGroups: handler(listGroups.bind(undefined, services), (_request, errorCode) => ({
       throttleTimeMs: 0,
       errorCode,

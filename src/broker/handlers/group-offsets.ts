@@ -13,13 +13,13 @@ import type {
 } from '../../groups/group-api.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { forAllowed } from './allowed.ts'
+import { actOnAuthorized } from './allowed.ts'
 import { isAudited, logChange } from './log-change.ts'
-import { OutsideCommits } from './outside-commits.ts'
+import { NonMemberCommitTracker } from './outside-commits.ts'
 
 export type GroupServices = Pick<Services, 'authorizer' | 'controller' | 'groups' | 'env'>
 
@@ -34,11 +34,11 @@ const UNSTABLE_SINCE = 7
 
 export class GroupOffsets {
   readonly #services: GroupServices
-  readonly #outsideCommits: OutsideCommits
+  readonly #outsideCommits: NonMemberCommitTracker
 
   constructor(services: GroupServices) {
     this.#services = services
-    this.#outsideCommits = new OutsideCommits(services.env.clock)
+    this.#outsideCommits = new NonMemberCommitTracker(services.env.clock)
   }
 
   readonly commit = async (
@@ -52,9 +52,9 @@ export class GroupOffsets {
     // Topics whose ids this node does not know yet are authorized by the coordinator, once the metadata has arrived.
     const mayCommit = (name: string): boolean =>
       this.#services.authorizer.allows(context, read, AclResource.topic, name)
-    const isOfRestore = this.#isOfRestore(context, request)
+    const isOfRestore = this.#isFromRestore(context, request)
     const as = { ...asCoordinator, isOfRestore, ...(known ? {} : { mayCommit }) }
-    const topics = await forAllowed(request.topics, {
+    const topics = await actOnAuthorized(request.topics, {
       refusalOf: ({ name, topicId, partitions }) =>
         this.#mayUse(context, read, { name, topicId })
           ? undefined
@@ -104,7 +104,7 @@ export class GroupOffsets {
   ): Promise<OffsetDeleteResponse> => {
     let outcome: number = ErrorCode.NONE
     const refused = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    const topics = await forAllowed(request.topics, {
+    const topics = await actOnAuthorized(request.topics, {
       refusalOf: ({ name, partitions }) =>
         this.#mayUse(context, AclOperation.read, { name, topicId: ZERO_UUID })
           ? undefined
@@ -136,10 +136,10 @@ export class GroupOffsets {
     }
     const { groupId } = request
     const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED
-    if (!this.#mayKnow(context, groupId)) return fetchFailed(request, errorCode, context)
+    if (!this.#mayDescribeGroup(context, groupId)) return offsetFetchErrorResponse(request, errorCode, context)
     const isRestoring = request.topics?.some((topic) => this.#isRestoring(context, topic))
     if (context.version < UNSTABLE_SINCE && isRestoring === true) {
-      return fetchFailed(request, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, context)
+      return offsetFetchErrorResponse(request, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, context)
     }
     const { asked, complete } = this.#visible(context, request.topics)
     const answer = await this.#groups.offsetFetch({ ...request, topics: asked }, asCoordinator)
@@ -153,8 +153,9 @@ export class GroupOffsets {
     asCoordinator: GroupRequestContext,
   ): Promise<readonly FetchedGroup[]> {
     const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED
-    return forAllowed<GroupAsked, FetchedGroup>(request.groups, {
-      refusalOf: ({ groupId }) => (this.#mayKnow(context, groupId) ? undefined : { groupId, topics: [], errorCode }),
+    return actOnAuthorized<GroupAsked, FetchedGroup>(request.groups, {
+      refusalOf: ({ groupId }) =>
+        this.#mayDescribeGroup(context, groupId) ? undefined : { groupId, topics: [], errorCode },
       act: async (allowed) => {
         const views = allowed.map(({ topics }) => this.#visible(context, topics))
         const groups = allowed.map((group, i) => ({ ...group, topics: views[i]!.asked }))
@@ -182,7 +183,7 @@ export class GroupOffsets {
       return isTold ? ErrorCode.UNSTABLE_OFFSET_COMMIT : undefined
     }
     if (topics === null) {
-      const asked = quietly(this.#services.authorizer)
+      const asked = withoutDenialLogging(this.#services.authorizer)
       const isTold = (name: string): boolean => asked.allows(context, AclOperation.describe, AclResource.topic, name)
       return { asked: null, complete: (told) => told.filter(({ name = '' }) => isTold(name)) }
     }
@@ -196,7 +197,7 @@ export class GroupOffsets {
   }
 
   /** True if this commit comes from a restore, which may set offsets even if the group has members waiting for them. */
-  #isOfRestore(
+  #isFromRestore(
     context: RequestContext,
     { topics, memberId, generationIdOrMemberEpoch: generation }: OffsetCommitRequest,
   ): boolean {
@@ -205,7 +206,7 @@ export class GroupOffsets {
       memberId === '' &&
       topics.length > 0 &&
       topics.every((topic) => this.#isRestoring(context, topic)) &&
-      allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.alter)
+      allowsOnCluster(withoutDenialLogging(this.#services.authorizer), context, AclOperation.alter)
     )
   }
 
@@ -219,7 +220,7 @@ export class GroupOffsets {
     return this.#services.groups
   }
 
-  #mayKnow(context: RequestContext, groupId: string): boolean {
+  #mayDescribeGroup(context: RequestContext, groupId: string): boolean {
     const { authorizer } = this.#services
     return authorizer.allows(context, AclOperation.describe, AclResource.group, groupId)
   }
@@ -277,7 +278,7 @@ function refusedTopic({ name, topicId = ZERO_UUID, partitionIndexes }: TopicAske
 /** Version 1 has only per-partition error codes. */
 const TOP_LEVEL_ERROR_SINCE = 2
 
-export function fetchFailed(
+export function offsetFetchErrorResponse(
   { groups, topics }: OffsetFetchRequest,
   errorCode: ErrorCode,
   { version }: RequestContext,

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { initProducerId } from '../../protocol/messages/init-producer-id.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
@@ -41,7 +41,7 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
       const { authorizer, producerIds } = this.#services
       const isAllowed = allowsOnCluster(authorizer, context, AclOperation.alter)
       if (!isAllowed) return this.failed(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-      const error = await producerIds.leapOver(usedBelow)
+      const error = await producerIds.skipIdsBelow(usedBelow)
       if (error !== ErrorCode.NONE) return this.failed(request, error)
     }
     const next = await this.#services.producerIds.next()
@@ -66,7 +66,7 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
         ? undefined
         : ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
     }
-    return allowsOnCluster(quietly(authorizer), context, idempotentWrite) ||
+    return allowsOnCluster(withoutDenialLogging(authorizer), context, idempotentWrite) ||
       authorizer.allowsAny(context, write, AclResource.topic)
       ? undefined
       : ErrorCode.CLUSTER_AUTHORIZATION_FAILED

@@ -1,7 +1,7 @@
 // ListOffsets: the earliest, latest, largest-timestamp and first-at-or-after offsets of partitions this node leads.
 
 import { asOffset } from '../../base/brand.ts'
-import { LATEST_TIMESTAMP, type ListOffsetAnswer } from '../../partition/list-offsets.ts'
+import { LATEST_TIMESTAMP, type ListOffsetResult } from '../../partition/list-offsets.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -118,7 +118,7 @@ async function lookUp(
   partition: Partition,
   { timestamp: timestampMs, currentLeaderEpoch, lagFrom }: PartitionAsked,
   readCommitted: boolean,
-): Promise<ListOffsetAnswer & { readonly lag?: number }> {
+): Promise<ListOffsetResult & { readonly lag?: number }> {
   const found = await partition.listOffset({ timestampMs, currentLeaderEpoch, readCommitted })
   const wantsLag = timestampMs === LATEST_TIMESTAMP && lagFrom >= 0
   if (!wantsLag || found.error !== ErrorCode.NONE) return found
@@ -126,7 +126,7 @@ async function lookUp(
   return { ...found, lag: Math.max(0, found.offset - lagFrom - undelivered) }
 }
 
-function errorFor(version: number, { error }: ListOffsetAnswer): ErrorCode {
+function errorFor(version: number, { error }: ListOffsetResult): ErrorCode {
   return error === ErrorCode.OFFSET_NOT_AVAILABLE && version < NOT_AVAILABLE_SINCE
     ? ErrorCode.LEADER_NOT_AVAILABLE
     : error

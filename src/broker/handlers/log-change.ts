@@ -3,7 +3,7 @@
 import { auditedConfigValue } from '../../base/config/audited-value.ts'
 import { ResourceType } from '../../controller/commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type Actor, type AuditAction, auditChange, shortened } from '../../security/audit.ts'
+import { type AuditActor, type AuditAction, auditChange, truncateForAudit } from '../../security/audit.ts'
 import { isNodePrincipal } from '../../security/principal.ts'
 import type { Services } from '../services.ts'
 
@@ -41,7 +41,7 @@ export type AuditedItem = readonly [text: string, errorCode: number | undefined]
 /** Audits the items that succeeded or timed out, since a timed-out change may have taken effect. Rejected items are not logged. */
 export function logChange(
   { env }: Pick<Services, 'env'>,
-  actor: Actor,
+  actor: AuditActor,
   change: keyof typeof CHANGES,
   asked: readonly AuditedItem[],
   fields: Readonly<Record<string, string | boolean>> = {},
@@ -88,7 +88,7 @@ interface ConfigsAsked extends ConfigResource {
 
 export function logConfigChange(
   services: Pick<Services, 'env'>,
-  actor: Actor,
+  actor: AuditActor,
   resources: readonly ConfigsAsked[],
   results: readonly (ConfigResource & { readonly errorCode: number })[],
 ): void {
@@ -102,7 +102,7 @@ export function logConfigChange(
 function configsText({ resourceType, resourceName, configs }: ConfigsAsked): string {
   const said = configs.map(({ name, value, configOperation = 0 }) => {
     const text = value === null || configOperation === DELETE ? '' : auditedConfigValue(name, value)
-    return `${name}${OPERATORS[configOperation] ?? '='}${shortened(text, VALUE_CHARACTERS_MAX)}`
+    return `${name}${OPERATORS[configOperation] ?? '='}${truncateForAudit(text, VALUE_CHARACTERS_MAX)}`
   })
   const kind = RESOURCE_KINDS.get(resourceType) ?? 'node'
   return `${kind} ${resourceName === '' ? '*' : resourceName}: ${said.join(' ')}`

@@ -6,16 +6,16 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { metadata } from '../../protocol/messages/metadata.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { authorizedOperations, NOT_REQUESTED } from '../../security/authorized-operations.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import { Accepted, type Handled, type RequestContext } from '../handler.ts'
+import { Accepted, type HandlerReturn, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { operationsOnCluster } from './cluster-operations.ts'
-import { electionsOf, untilOver } from './until-led.ts'
-import { untilOpen } from './until-open.ts'
+import { authorizedClusterOperations } from './cluster-operations.ts'
+import { pendingElections, waitForElections } from './until-led.ts'
+import { waitForPartitionsOpen } from './until-open.ts'
 import { describePartitions } from './topic-description.ts'
 
 type Request = RequestOf<typeof metadata>
@@ -29,11 +29,11 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
     'those that the client is not authorized to describe.'
 
-  handle(context: RequestContext, request: Request): Handled<Response> {
+  handle(context: RequestContext, request: Request): HandlerReturn<Response> {
     const { topics } = request
     const all = topics === null || (context.version === 0 && topics.length === 0)
     if (all) {
-      return this.#whenLed(() => this.#respond(context, request, this.#allTopics(context, request)))
+      return this.#respondAfterElections(() => this.#respond(context, request, this.#allTopics(context, request)))
     }
     if (context.version < 12 && topics.some(({ topicId, name }) => topicId !== ZERO_UUID || name === null)) {
       return this.failed(request, ErrorCode.INVALID_REQUEST, context)
@@ -42,26 +42,26 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     const creatable = this.#creatable(context, missing)
     if (creatable.length === 0) {
       const errors = refusalsOf(missing, creatable)
-      return this.#whenLed(() => this.#named(context, request, topics, errors))
+      return this.#respondAfterElections(() => this.#named(context, request, topics, errors))
     }
     const partitions = creatable.length * this.services.config['num.partitions']
-    context.charge?.mayChange(partitions, { refusable: false })
+    context.charge?.mayMutatePartitions(partitions, { refusable: false })
     return this.#create(context, creatable, refusalsOf(missing, creatable)).then((errors) =>
-      this.#led(() => this.#named(context, request, topics, errors)),
+      this.#awaitElections(() => this.#named(context, request, topics, errors)),
     )
   }
 
   /** Waits briefly for leader elections before responding, without blocking the connection's next requests. */
-  #whenLed(answer: () => Response): Handled<Response> {
-    const led = this.#led(answer)
+  #respondAfterElections(answer: () => Response): HandlerReturn<Response> {
+    const led = this.#awaitElections(answer)
     if (!(led instanceof Promise)) return led
     return new Accepted((complete, fail) => void led.then(complete, fail))
   }
 
-  #led(answer: () => Response): Response | Promise<Response> {
+  #awaitElections(answer: () => Response): Response | Promise<Response> {
     const now = answer()
-    const elected = electionsOf(this.services, now.topics)
-    return elected === undefined ? now : untilOver(this.services, elected).then(answer)
+    const elected = pendingElections(this.services, now.topics)
+    return elected === undefined ? now : waitForElections(this.services, elected).then(answer)
   }
 
   failed(request: Request, error: ErrorCode, context: RequestContext): Response {
@@ -80,10 +80,10 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     for (const { name, topicId } of topics) {
       if (name !== null && topicId === ZERO_UUID && !image.topics.has(name)) names.add(name)
     }
-    return [...names].filter((name) => this.#mayKnow(context, name))
+    return [...names].filter((name) => this.#mayDescribe(context, name))
   }
 
-  #mayKnow(
+  #mayDescribe(
     context: RequestContext,
     topic: string,
     { authorizer }: Pick<Services, 'authorizer'> = this.services,
@@ -95,7 +95,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   #creatable(context: RequestContext, missing: readonly string[]): readonly string[] {
     const { authorizer } = this.services
     const { create } = AclOperation
-    if (missing.length === 0 || allowsOnCluster(quietly(authorizer), context, create)) return missing
+    if (missing.length === 0 || allowsOnCluster(withoutDenialLogging(authorizer), context, create)) return missing
     return missing.filter((name) => authorizer.allows(context, create, AclResource.topic, name))
   }
 
@@ -116,15 +116,15 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       // Any other failure may be transient, so return an error that clients retry.
       else if (errorCode !== ErrorCode.NONE) errors.set(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     }
-    await untilOpen(this.services, names)
+    await waitForPartitionsOpen(this.services, names)
     return errors
   }
 
   #allTopics(context: RequestContext, request: Request): TopicAnswer[] {
     const topics = [...this.services.controller.image.topics.values()]
-    const asked = { authorizer: quietly(this.services.authorizer) }
+    const asked = { authorizer: withoutDenialLogging(this.services.authorizer) }
     return topics
-      .filter(({ name }) => this.#mayKnow(context, name, asked))
+      .filter(({ name }) => this.#mayDescribe(context, name, asked))
       .map((topic) => this.#describe(context, request, topic))
   }
 
@@ -145,7 +145,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       const topic = byId ? image.topicsById.get(topicId) : image.topics.get(key)
       if (byId && topic === undefined) {
         topics.push(refused(null, topicId, ErrorCode.UNKNOWN_TOPIC_ID))
-      } else if (!this.#mayKnow(context, topic?.name ?? key)) {
+      } else if (!this.#mayDescribe(context, topic?.name ?? key)) {
         const shown = byId ? null : key
         topics.push(refused(shown, topicId, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
       } else if (topic !== undefined) topics.push(this.#describe(context, request, topic))
@@ -167,7 +167,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       partitions: describePartitions(this.services.cluster, on, topic),
       topicAuthorizedOperations: request.includeTopicAuthorizedOperations
         ? authorizedOperations(authorizer, context, resource, topic.name)
-        : NOT_REQUESTED,
+        : AUTHORIZED_OPERATIONS_OMITTED,
     }
   }
 
@@ -180,7 +180,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
       clusterId: controller.image.clusterId,
       controllerId: cluster.controllerId,
       topics,
-      clusterAuthorizedOperations: operationsOnCluster(authorizer, context, operations),
+      clusterAuthorizedOperations: authorizedClusterOperations(authorizer, context, operations),
       errorCode: ErrorCode.NONE,
     }
   }

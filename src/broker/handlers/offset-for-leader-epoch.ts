@@ -5,11 +5,11 @@ import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-leader-epoch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { findPartition, type AskedPartition } from './find-partition.ts'
+import { findPartition, type RequestedPartition } from './find-partition.ts'
 
 type Request = RequestOf<typeof offsetForLeaderEpoch>
 type Response = ResponseInputOf<typeof offsetForLeaderEpoch>
@@ -21,8 +21,8 @@ export class OffsetForLeaderEpochHandler extends BrokerHandler<Request, Response
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Kafka brokers send this request too, so ClusterAction on the cluster replaces Describe on each topic.
-    const isNode = allowsOnCluster(quietly(this.services.authorizer), context, AclOperation.clusterAction)
-    const find = (name: AskedPartition) =>
+    const isNode = allowsOnCluster(withoutDenialLogging(this.services.authorizer), context, AclOperation.clusterAction)
+    const find = (name: RequestedPartition) =>
       findPartition(this.services, context, isNode ? undefined : AclOperation.describe, name)
     const topics = request.topics.map(async ({ topic, partitions }) => ({
       topic,

@@ -4,7 +4,7 @@
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
-import { shortened } from '../../security/audit.ts'
+import { truncateForAudit } from '../../security/audit.ts'
 import type { RequestContext } from '../handler.ts'
 
 const AUDITED_PER_RUN = 10
@@ -21,7 +21,7 @@ interface Run {
   readonly offsets: Map<string, number>
 }
 
-export class OutsideCommits {
+export class NonMemberCommitTracker {
   readonly #clock: Clock
   /** Ordered from least to most recently active. */
   readonly #runs = new Map<string, Run>()
@@ -41,7 +41,7 @@ export class OutsideCommits {
     offsets: ReadonlyMap<string, number>,
   ): 'audited' | 'last' | 'routine' {
     const connection = getOrInsert(this.#connections, onConnectionClosed, () => this.#nextConnection++)
-    const key = `${connection} ${shortened(groupId)}`
+    const key = `${connection} ${truncateForAudit(groupId)}`
     const nowMs = this.#clock.monotonicMs()
     const known = this.#take(key)
     const isOngoing = known !== undefined && nowMs - known.lastMs < PAUSE_MS

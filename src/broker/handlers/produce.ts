@@ -4,13 +4,13 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import { errorMessage, ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
-import { shortened } from '../../security/audit.ts'
+import { truncateForAudit } from '../../security/audit.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
-import { Accepted, CLOSE_CONNECTION, type Handled, type Outcome, type RequestContext } from '../handler.ts'
+import { Accepted, CLOSE_CONNECTION, type HandlerReturn, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { ProduceHolds } from '../produce/holds.ts'
-import { isTransactional, needsPreparation, prepare } from '../produce/prepare.ts'
-import { type Prepared, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
+import { isTransactional, needsPreparation, prepareProduce } from '../produce/prepare.ts'
+import { type ProducePreparation, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
 import type { Services } from '../services.ts'
 
 type Request = RequestOf<typeof produce>
@@ -46,7 +46,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     this.#quietLog = new QuietLog({ ...services.env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  handle(context: RequestContext, request: Request): Handled<Response> {
+  handle(context: RequestContext, request: Request): HandlerReturn<Response> {
     const { acks, transactionalId } = request
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       return this.failed(request, ErrorCode.INVALID_REQUIRED_ACKS)
@@ -60,7 +60,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     if (isKeyed) context.onKeyedProduce?.()
     operation.resolve()
     if (!operation.batches.some(needsPreparation)) return this.#append(operation)
-    return prepare(this.#shared.services, operation, transactionalId ?? '', (prepared) =>
+    return prepareProduce(this.#shared.services, operation, transactionalId ?? '', (prepared) =>
       this.#append(operation, prepared),
     )
   }
@@ -83,13 +83,13 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     return authorizer.allows(context, write, AclResource.transactionalId, transactionalId)
   }
 
-  #append(operation: ProduceOperation, prepared?: Prepared): Outcome<Response> | Accepted<Response> {
+  #append(operation: ProduceOperation, prepared?: ProducePreparation): HandlerOutcome<Response> | Accepted<Response> {
     operation.append(prepared)
     const rejected = operation.firstRejected
     if (operation.acks === 0 && rejected !== undefined) {
       this.#quietLog.write('info', ACKS_0_FAILED, ACKS_0_FAILED, {
         client: operation.context.clientHost,
-        topic: shortened(rejected.topic || rejected.topicId),
+        topic: truncateForAudit(rejected.topic || rejected.topicId),
         partition: rejected.index,
         reason: rejected.errorMessage,
       })

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import type { ApiHandler } from '../dispatcher.ts'
-import { CLOSE_CONNECTION, type Outcome, type RequestContext } from '../handler.ts'
+import { CLOSE_CONNECTION, type HandlerOutcome, type RequestContext } from '../handler.ts'
 
 type Request = RequestOf<typeof saslAuthenticate>
 type Response = ResponseInputOf<typeof saslAuthenticate>
@@ -14,7 +14,7 @@ export class SaslAuthenticateHandler implements ApiHandler<Request, Response> {
     'Every failed authentication gets SASL_AUTHENTICATION_FAILED after ' +
     '`connection.failed.authentication.delay.ms`, whatever the cause, and the connection is closed.'
 
-  async handle({ login }: RequestContext, request: Request): Promise<Outcome<Response>> {
+  async handle({ login }: RequestContext, request: Request): Promise<HandlerOutcome<Response>> {
     if (login === undefined) return this.failed(request, ErrorCode.ILLEGAL_SASL_STATE)
     const answered = await login.authenticate(request.authBytes)
     if (answered === undefined) return CLOSE_CONNECTION

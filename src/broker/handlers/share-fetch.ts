@@ -14,7 +14,7 @@ import type { ShareCaller } from '../../share/fetch/share-fetch-operation.ts'
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
 import { SHARE_SUCCESS, type ShareOutcome } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
-import { Accepted, type Handled, type RequestContext } from '../handler.ts'
+import { Accepted, type HandlerReturn, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -46,7 +46,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     'acquired. A consumer that exceeds `consumer_byte_rate` acquires nothing until it may fetch again. A partition that the ' +
     'request names is in the response even if it has no records. See [queues](../guides/queues.md).'
 
-  handle(context: RequestContext, request: FetchRequest): Handled<FetchResponse> {
+  handle(context: RequestContext, request: FetchRequest): HandlerReturn<FetchResponse> {
     const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
     const result = this.services.share.requests.fetch(
@@ -95,7 +95,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
     'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
     '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`.'
 
-  handle(context: RequestContext, request: AcknowledgeRequest): Handled<AcknowledgeResponse> {
+  handle(context: RequestContext, request: AcknowledgeRequest): HandlerReturn<AcknowledgeResponse> {
     const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
     const caller = callerOf(this.services, context, member)

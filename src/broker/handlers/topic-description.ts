@@ -15,7 +15,7 @@ export interface PartitionDescription {
   readonly offlineReplicas: readonly number[]
 }
 
-export interface DescribedOn {
+export interface DescribePartitionOptions {
   readonly listener: string
   /** The error for a leader that lacks the listener. Metadata before v6 does not know LISTENER_NOT_FOUND. */
   readonly unreachable?: ErrorCode
@@ -23,7 +23,7 @@ export interface DescribedOn {
 
 export function describePartition(
   cluster: ClusterView,
-  { listener, unreachable = ErrorCode.LISTENER_NOT_FOUND }: DescribedOn,
+  { listener, unreachable = ErrorCode.LISTENER_NOT_FOUND }: DescribePartitionOptions,
   topic: TopicImage,
   index: number,
 ): PartitionDescription {
@@ -45,6 +45,10 @@ export function describePartition(
   }
 }
 
-export function describePartitions(cluster: ClusterView, on: DescribedOn, topic: TopicImage): PartitionDescription[] {
+export function describePartitions(
+  cluster: ClusterView,
+  on: DescribePartitionOptions,
+  topic: TopicImage,
+): PartitionDescription[] {
   return topic.partitions.map((_, index) => describePartition(cluster, on, topic, index))
 }

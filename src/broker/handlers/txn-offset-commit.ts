@@ -3,7 +3,7 @@
 
 import { OFFSETS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import type { OffsetCommitResponse } from '../../groups/group-api.ts'
-import { refusedCommit } from '../../groups/offset-commit.ts'
+import { offsetCommitErrorResponse } from '../../groups/offset-commit.ts'
 import {
   commitTransactionalOffsets,
   type OffsetsTransactionPort,
@@ -15,7 +15,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { forAllowed } from './allowed.ts'
+import { actOnAuthorized } from './allowed.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { groupRequestContext } from './group-apis.ts'
 
@@ -41,20 +41,20 @@ export class TxnOffsetCommitHandler extends BrokerHandler<TxnOffsetCommitRequest
   async handle(context: RequestContext, request: TxnOffsetCommitRequest): Promise<OffsetCommitResponse> {
     const { authorizer, controller } = this.services
     if (!authorizer.allows(context, write, AclResource.transactionalId, request.transactionalId)) {
-      return refusedCommit(request, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      return offsetCommitErrorResponse(request, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     }
     if (!authorizer.allows(context, read, AclResource.group, request.groupId)) {
-      return refusedCommit(request, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+      return offsetCommitErrorResponse(request, ErrorCode.GROUP_AUTHORIZATION_FAILED)
     }
     const mayCommit = (name: string): boolean => authorizer.allows(context, read, AclResource.topic, name)
     const byId = context.version >= TXN_OFFSET_TOPIC_IDS_SINCE
     let hasUnknownIds = false
-    const topics = await forAllowed(request.topics, {
+    const topics = await actOnAuthorized(request.topics, {
       refusalOf: (topic) => {
         const name = byId ? controller.image.topicsById.get(topic.topicId)?.name : topic.name
         hasUnknownIds ||= name === undefined
         if (name === undefined || mayCommit(name)) return undefined
-        return refusedCommit({ topics: [topic] }, ErrorCode.TOPIC_AUTHORIZATION_FAILED).topics[0]
+        return offsetCommitErrorResponse({ topics: [topic] }, ErrorCode.TOPIC_AUTHORIZATION_FAILED).topics[0]
       },
       // The coordinator checks a topic that is not in this node's metadata yet.
       act: (allowed) => this.#commit(context, { ...request, topics: allowed }, hasUnknownIds ? { mayCommit } : {}),
@@ -63,7 +63,7 @@ export class TxnOffsetCommitHandler extends BrokerHandler<TxnOffsetCommitRequest
   }
 
   failed(request: TxnOffsetCommitRequest, errorCode: ErrorCode): OffsetCommitResponse {
-    return refusedCommit(request, errorCode)
+    return offsetCommitErrorResponse(request, errorCode)
   }
 
   async #commit(
@@ -71,11 +71,11 @@ export class TxnOffsetCommitHandler extends BrokerHandler<TxnOffsetCommitRequest
     request: TxnOffsetCommitRequest,
     access: { readonly mayCommit?: (topic: string) => boolean },
   ): Promise<OffsetCommitResponse['topics']> {
-    const { shard, errorCode } = this.services.groups.route(request.groupId)
+    const { coordinatorPartition: shard, errorCode } = this.services.groups.route(request.groupId)
     const as = { ...groupRequestContext(context), ...access }
     const { topics } =
       shard === undefined
-        ? refusedCommit(request, errorCode)
+        ? offsetCommitErrorResponse(request, errorCode)
         : await commitTransactionalOffsets(shard, request, as, this.#port)
     if (context.version >= LOAD_IN_PROGRESS_SINCE) return topics
     return topics.map((topic) => ({

@@ -10,7 +10,7 @@ import type { PartitionDescription } from './topic-description.ts'
 
 /** An election takes about 30 ms. After this limit, the client is better off continuing with the partitions that have a leader. */
 const ELECTION_MS_MAX = 200
-const LOOK_EVERY_MS = 5
+const POLL_INTERVAL_MS = 5
 
 type Described = Pick<PartitionDescription, 'errorCode' | 'partitionIndex'>
 
@@ -23,7 +23,7 @@ interface TopicDescription {
  * Finds the leaderless partitions that have a quorum of live voters. Returns a predicate that is true once they all have a leader, or
  * undefined if there are none.
  */
-export function electionsOf(
+export function pendingElections(
   { cluster, controller }: Pick<Services, 'cluster' | 'controller'>,
   topics: readonly TopicDescription[],
 ): (() => boolean) | undefined {
@@ -50,6 +50,6 @@ export function electionsOf(
 }
 
 /** Polls until `over` returns true, for at most `ELECTION_MS_MAX`. */
-export async function untilOver({ env }: Pick<Services, 'env'>, over: () => boolean) {
-  await poll(env, { delay: LOOK_EVERY_MS, timeoutMs: ELECTION_MS_MAX }, over)
+export async function waitForElections({ env }: Pick<Services, 'env'>, over: () => boolean) {
+  await poll(env, { delay: POLL_INTERVAL_MS, timeoutMs: ELECTION_MS_MAX }, over)
 }

@@ -7,11 +7,11 @@ import { withTimeout } from './with-timeout.ts'
 const OPENING_MS_MAX = 5_000
 
 /** Resolves once the topics' local partitions are open or have failed to open for now, or when the timeout expires. */
-export function untilOpen(
+export function waitForPartitionsOpen(
   { deadlines, partitions }: Pick<Services, 'deadlines' | 'partitions'>,
   topics: readonly string[],
-  patienceMs = OPENING_MS_MAX,
+  timeoutMs = OPENING_MS_MAX,
 ): Promise<void> {
-  const waitMs = Math.min(Math.max(0, patienceMs), OPENING_MS_MAX)
+  const waitMs = Math.min(Math.max(0, timeoutMs), OPENING_MS_MAX)
   return withTimeout(deadlines, waitMs, partitions.whenOpen(topics), () => undefined)
 }

@@ -2,31 +2,34 @@
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { readBearerToken } from '../../security/sasl/bearer.ts'
-import { NO_TOKEN, type Step } from './step.ts'
-import type { TokenKeys } from './token-keys.ts'
+import { NO_TOKEN, type SaslStepResult } from './step.ts'
+import type { JwksCache } from './token-keys.ts'
 
 interface BearerServices {
   readonly configs: (mechanism: 'OAUTHBEARER') => BrokerConfigs
-  readonly tokenKeys: TokenKeys
+  readonly tokenKeys: JwksCache
 }
 
-export async function bearerStep({ configs, tokenKeys }: BearerServices, message: Uint8Array): Promise<Step> {
-  const inForce = configs('OAUTHBEARER')
-  const url = inForce['sasl.oauthbearer.jwks.endpoint.url']
+export async function authenticateBearerToken(
+  { configs, tokenKeys }: BearerServices,
+  message: Uint8Array,
+): Promise<SaslStepResult> {
+  const activeConfig = configs('OAUTHBEARER')
+  const url = activeConfig['sasl.oauthbearer.jwks.endpoint.url']
   const bearer = readBearerToken(message)
   if (bearer === undefined) return { kind: 'refused', why: 'the OAUTHBEARER message is malformed' }
   if (url === '') {
     return { kind: 'refused', why: 'sasl.oauthbearer.jwks.endpoint.url is not set' }
   }
   const rules = {
-    issuer: inForce['sasl.oauthbearer.expected.issuer'],
-    audiences: inForce['sasl.oauthbearer.expected.audience'],
-    nameClaim: inForce['sasl.oauthbearer.sub.claim.name'],
-    skewMs: inForce['sasl.oauthbearer.clock.skew.seconds'] * 1000,
+    issuer: activeConfig['sasl.oauthbearer.expected.issuer'],
+    audiences: activeConfig['sasl.oauthbearer.expected.audience'],
+    nameClaim: activeConfig['sasl.oauthbearer.sub.claim.name'],
+    skewMs: activeConfig['sasl.oauthbearer.clock.skew.seconds'] * 1000,
   }
-  let verdict = await (await tokenKeys.known())?.verify(bearer.token, rules)
+  let verdict = await (await tokenKeys.cachedKeys())?.verify(bearer.token, rules)
   if (verdict === undefined || (verdict !== 'unchecked' && !verdict.ok && verdict.mayBeNewer === true)) {
-    const newer = await tokenKeys.newer()
+    const newer = await tokenKeys.reload()
     if (newer === undefined) {
       const why = 'the token is not signed by a cached key, and the JWKS can not be read'
       return { kind: 'refused', why, isUnchecked: true }

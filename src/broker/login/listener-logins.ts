@@ -3,22 +3,22 @@
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerSaslConfigs } from '../../base/config/listener-configs.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
-import { FailedLogins } from '../../security/audit.ts'
-import { TokenKeys, type TokenKeysEnv } from './token-keys.ts'
+import { FailedLoginLog } from '../../security/audit.ts'
+import { JwksCache, type JwksCacheEnv } from './token-keys.ts'
 
 export interface ListenerSasl {
   /** The listener's configs, including the overrides for `mechanism` if given. */
   readonly configs: (mechanism?: string) => BrokerConfigs
-  readonly tokenKeys: TokenKeys
-  readonly failedLogins: FailedLogins
+  readonly tokenKeys: JwksCache
+  readonly failedLogins: FailedLoginLog
 }
 
 export class ListenerLogins {
-  readonly #env: TokenKeysEnv
+  readonly #env: JwksCacheEnv
   readonly #metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>
   readonly #listeners = new Map<string, ListenerSasl>()
 
-  constructor(env: TokenKeysEnv, metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>) {
+  constructor(env: JwksCacheEnv, metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>) {
     this.#env = env
     this.#metadata = metadata
   }
@@ -28,8 +28,8 @@ export class ListenerLogins {
     const { staticBroker } = this.#metadata.brokerConfigLayers()
     const configs = listenerSaslConfigs(staticBroker, listener, () => this.#metadata.brokerConfigs())
     const env = { ...this.#env, log: this.#env.log.child({ listener }) }
-    const tokenKeys = new TokenKeys(env, () => configs('OAUTHBEARER'))
-    const sasl = { configs, tokenKeys, failedLogins: new FailedLogins(this.#env) }
+    const tokenKeys = new JwksCache(env, () => configs('OAUTHBEARER'))
+    const sasl = { configs, tokenKeys, failedLogins: new FailedLoginLog(this.#env) }
     this.#listeners.set(listener, sasl)
     return sasl
   }

@@ -3,23 +3,23 @@
 import { API_KEYS, apiInfo } from '../../protocol/api-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { decodeRequestHead, REQUEST_HEAD_BYTES } from '../../protocol/headers.ts'
-import type { Answer, RequestOrigin, RequestTaker, Started } from '../dispatcher.ts'
-import type { Login, TokenAnswer } from './login.ts'
+import { decodeApiKeyAndVersion, API_KEY_AND_VERSION_BYTES } from '../../protocol/headers.ts'
+import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
+import type { Login, SaslResponse } from './login.ts'
 
-const BEFORE: ReadonlySet<number> = new Set([
+const PRE_AUTHENTICATION_APIS: ReadonlySet<number> = new Set([
   API_KEYS.ApiVersions.key,
   API_KEYS.SaslHandshake.key,
   API_KEYS.SaslAuthenticate.key,
 ])
 
-export class LoginGate implements RequestTaker {
+export class LoginGate implements RequestDispatcher {
   readonly #login: Login
-  readonly #dispatcher: RequestTaker
+  readonly #dispatcher: RequestDispatcher
   readonly #bytesMax: number
 
   /** `bytesMax` limits the size of a request before authentication. */
-  constructor(options: { readonly login: Login; readonly dispatcher: RequestTaker; readonly bytesMax: number }) {
+  constructor(options: { readonly login: Login; readonly dispatcher: RequestDispatcher; readonly bytesMax: number }) {
     this.#login = options.login
     this.#dispatcher = options.dispatcher
     this.#bytesMax = options.bytesMax
@@ -34,10 +34,10 @@ export class LoginGate implements RequestTaker {
     if (this.#login.isDone) this.#dispatcher.examine(beginning, bytes)
   }
 
-  start(frame: Uint8Array, from: RequestOrigin, respond: (answer: Answer) => void): Started {
+  start(frame: Uint8Array, from: RequestOrigin, respond: (answer: ConnectionReply) => void): DispatchResult {
     if (!this.#login.isDone) this.#checkSize(frame.length)
-    if (this.#login.takesBareTokens) {
-      void this.#login.authenticate(frame).then((answer) => respond(bareAnswer(answer)))
+    if (this.#login.expectsRawTokens) {
+      void this.#login.authenticate(frame).then((answer) => respond(rawTokenReply(answer)))
       return { answer: undefined, accepted: false, counted: undefined }
     }
     this.#checkApi(frame)
@@ -52,10 +52,10 @@ export class LoginGate implements RequestTaker {
   }
 
   #checkApi(frame: Uint8Array): void {
-    if (frame.length < REQUEST_HEAD_BYTES)
+    if (frame.length < API_KEY_AND_VERSION_BYTES)
       throw new ProtocolError('the client sent a malformed request before SASL authentication')
-    const { apiKey } = decodeRequestHead(frame)
-    if (BEFORE.has(apiKey)) return
+    const { apiKey } = decodeApiKeyAndVersion(frame)
+    if (PRE_AUTHENTICATION_APIS.has(apiKey)) return
     const name = apiInfo(apiKey)?.name ?? `API ${apiKey}`
     if (!this.#login.isDone) throw new ProtocolError(`${name} was received before SASL authentication`)
     if (this.#login.isExpired) throw new ProtocolError(`${name} was received after the SASL session had expired`)
@@ -63,7 +63,7 @@ export class LoginGate implements RequestTaker {
 }
 
 /** The reply in the format that predates SaslAuthenticate: a size-prefixed token, or a disconnect on failure. */
-function bareAnswer(answer: TokenAnswer | undefined): Answer {
+function rawTokenReply(answer: SaslResponse | undefined): ConnectionReply {
   if (answer?.errorCode !== ErrorCode.NONE) {
     return { kind: 'close', chunks: [], bytes: 0, throttleMs: 0 }
   }

@@ -10,15 +10,15 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeRequest } from '../../protocol/requests.ts'
-import { plainToken } from '../../security/sasl/plain.ts'
+import { encodeSaslPlainMessage } from '../../security/sasl/plain.ts'
 import { ScramClient } from '../../security/sasl/scram-client.ts'
-import type { RequestTaker } from '../dispatcher.ts'
+import type { RequestDispatcher } from '../dispatcher.ts'
 import { userWith } from '../testing/logins.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
 import { LoginGate } from './login-gate.ts'
 import { PasswordChecks } from './password-checks.ts'
-import { TokenKeys } from './token-keys.ts'
+import { JwksCache } from './token-keys.ts'
 
 const MECHANISM = 'SCRAM-SHA-256'
 const KEYS = 'https://id/keys'
@@ -54,7 +54,7 @@ function world() {
     clientHost: 'client',
     users: () => image,
     configs: () => configs,
-    tokenKeys: new TokenKeys(env, () => configs),
+    tokenKeys: new JwksCache(env, () => configs),
     quietLog: new QuietLog({ ...env, intervalMs: 0 }),
     failedLogins: { record: () => {} },
     onDone: () => {},
@@ -67,12 +67,12 @@ function world() {
   return { env, lines, login, known, passwords, provider, begin, show, decoysMade: () => decoys }
 }
 
-const alice = plainToken({ user: 'alice', password: 'a' })
+const alice = encodeSaslPlainMessage({ user: 'alice', password: 'a' })
 
 test('before authentication, only the requests needed for it reach the dispatcher', async () => {
   const { login, begin, show } = world()
   const started: number[] = []
-  const dispatcher: RequestTaker = {
+  const dispatcher: RequestDispatcher = {
     admit: () => {},
     examine: () => {},
     start: (frame) => {

@@ -11,17 +11,17 @@ import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { FrameSplitter } from '../../protocol/frames.ts'
-import { plainToken } from '../../security/sasl/plain.ts'
+import { encodeSaslPlainMessage } from '../../security/sasl/plain.ts'
 import { ScramClient } from '../../security/sasl/scram-client.ts'
-import { Recorder } from '../testing/access-rig.ts'
+import { RecordingAuthorizer } from '../testing/access-rig.ts'
 import { IdentityProvider } from '../../env/node/testing/identity-provider.ts'
-import { passwordOf, removalOf } from '../testing/logins.ts'
+import { setPasswordChanges, deleteUserChanges } from '../testing/logins.ts'
 import { rigFor } from '../testing/requests.ts'
 
 const LISTENER = 'SASL_PLAINTEXT'
 
 async function loginRig(t: TestContext, configs: Readonly<Record<string, string>> = {}) {
-  const authorizer = new Recorder()
+  const authorizer = new RecordingAuthorizer()
   const rig = await rigFor(t, {
     authorizer,
     listeners: [LISTENER, 'PLAINTEXT'],
@@ -31,7 +31,7 @@ async function loginRig(t: TestContext, configs: Readonly<Record<string, string>
       ...configs,
     },
   })
-  const [altered] = await rig.controller.alterUsers(passwordOf('alice', 'wonder=land, é'))
+  const [altered] = await rig.controller.alterUsers(setPasswordChanges('alice', 'wonder=land, é'))
   assert.equal(altered?.errorCode, 0, altered?.errorMessage ?? '')
   const port = rig.controller.image.brokers.get('1')!.listeners[0]!.port
   const address = { host: '127.0.0.1', port }
@@ -106,10 +106,10 @@ test('old credentials fail after the user is deleted or the password changes', a
       ),
     )
   assert.deepEqual(await logIns('wonder=land, é'), [true, true, true])
-  await rig.controller.alterUsers(passwordOf('alice', 'other'))
+  await rig.controller.alterUsers(setPasswordChanges('alice', 'other'))
   assert.deepEqual(await logIns('wonder=land, é'), [false, false, false])
   assert.deepEqual(await logIns('other'), [true, true, true])
-  await rig.controller.alterUsers(removalOf('alice'))
+  await rig.controller.alterUsers(deleteUserChanges('alice'))
   assert.equal(rig.controller.image.users.size, 0)
   assert.deepEqual(await logIns('other'), [false, false, false])
 })
@@ -197,7 +197,7 @@ test('raw SASL tokens work after a version 0 handshake', async (t) => {
   }
   const plain = await connect()
   assert.deepEqual([...(await plain(handshake('PLAIN')))!.subarray(0, 6)], [0, 0, 0, 7, 0, 0])
-  const token = plainToken({ user: 'alice', password: 'wonder=land, é' })
+  const token = encodeSaslPlainMessage({ user: 'alice', password: 'wonder=land, é' })
   assert.equal((await plain(token))?.length, 0)
   assert.deepEqual([...(await plain(metadataOfNothing))!.subarray(0, 4)], [0, 0, 0, 8])
 
@@ -211,7 +211,7 @@ test('raw SASL tokens work after a version 0 handshake', async (t) => {
 
   const wrong = await connect()
   await wrong(handshake('PLAIN'))
-  assert.equal(await wrong(plainToken({ user: 'alice', password: 'x' })), undefined)
+  assert.equal(await wrong(encodeSaslPlainMessage({ user: 'alice', password: 'x' })), undefined)
 })
 
 test('arbitrary tokens from unauthenticated clients are rejected without side effects', async (t) => {
@@ -238,12 +238,12 @@ test('arbitrary tokens from unauthenticated clients are rejected without side ef
 
 test('an expiring session is re-authenticated on the same connection, by the same user', async (t) => {
   const { rig } = await loginRig(t, { 'connections.max.reauth.ms': '60000' })
-  await rig.controller.alterUsers(passwordOf('bob', 'b'))
+  await rig.controller.alterUsers(setPasswordChanges('bob', 'b'))
   const client = await rig.connect(LISTENER)
   const logIn = async (user: string, password: string) => {
     const begun = await client.send(APIS.SaslHandshake, 1, { mechanism: 'PLAIN' })
     assert.equal(begun.errorCode, 0)
-    return client.send(APIS.SaslAuthenticate, 2, { authBytes: plainToken({ user, password }) })
+    return client.send(APIS.SaslAuthenticate, 2, { authBytes: encodeSaslPlainMessage({ user, password }) })
   }
   for (let round = 0; round < 3; round++) {
     const { errorCode, sessionLifetimeMs } = await logIn('alice', 'wonder=land, é')
@@ -258,7 +258,7 @@ test('a client that does not re-authenticate is disconnected at its next request
   const { rig } = await loginRig(t, { 'connections.max.reauth.ms': '1' })
   const client = await rig.connect(LISTENER)
   await client.send(APIS.SaslHandshake, 1, { mechanism: 'PLAIN' })
-  const authBytes = plainToken({ user: 'alice', password: 'wonder=land, é' })
+  const authBytes = encodeSaslPlainMessage({ user: 'alice', password: 'wonder=land, é' })
   assert.equal((await client.send(APIS.SaslAuthenticate, 2, { authBytes })).errorCode, 0)
   await new Promise((resolve) => rig.env.timers.after(5, () => resolve(undefined)))
   await assert.rejects(client.send(APIS.Metadata, 12, topics), /closed/)

@@ -10,18 +10,22 @@ import type { Clock, Random, Timers } from '../../env/env.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { FailedLogins } from '../../security/audit.ts'
+import type { FailedLoginLog } from '../../security/audit.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { Principal } from '../../security/principal.ts'
 import { readPlainToken } from '../../security/sasl/plain.ts'
-import { countsStill, type ScramCredential, type ScramMechanism } from '../../security/sasl/scram-credential.ts'
+import {
+  isScramCredentialCurrent,
+  type ScramCredential,
+  type ScramMechanism,
+} from '../../security/sasl/scram-credential.ts'
 import { ScramServer } from '../../security/sasl/scram-server.ts'
 import type { TokenSecrets } from '../token-secrets.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { bearerStep } from './bearer-step.ts'
-import { decoyFor, type KnownUsers, type PasswordChecks } from './password-checks.ts'
-import { NO_TOKEN, type Proven, type Step } from './step.ts'
-import type { TokenKeys } from './token-keys.ts'
+import { authenticateBearerToken } from './bearer-step.ts'
+import { decoyCredentialFor, type KnownUsers, type PasswordChecks } from './password-checks.ts'
+import { NO_TOKEN, type SaslSuccess, type SaslStepResult } from './step.ts'
+import type { JwksCache } from './token-keys.ts'
 
 export type Mechanism = 'PLAIN' | 'OAUTHBEARER' | ScramMechanism
 
@@ -31,11 +35,11 @@ export interface LoginServices {
   readonly configs: (mechanism?: Mechanism) => BrokerConfigs
   readonly users: () => KnownUsers & Pick<MetadataImage, 'delegationTokens'>
   readonly passwords: PasswordChecks
-  readonly tokenKeys: TokenKeys
+  readonly tokenKeys: JwksCache
   readonly tokenSecrets: TokenSecrets
   readonly quietLog: QuietLog
   /** The audit log. */
-  readonly failedLogins: Pick<FailedLogins, 'record'>
+  readonly failedLogins: Pick<FailedLoginLog, 'record'>
 }
 
 export interface LoginOptions extends LoginServices {
@@ -47,7 +51,7 @@ export interface LoginOptions extends LoginServices {
   readonly onRefused: () => void
 }
 
-export interface TokenAnswer {
+export interface SaslResponse {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly token: Uint8Array
@@ -67,7 +71,7 @@ type State =
   | { readonly kind: 'done' }
   | { readonly kind: 'refused' }
 
-type Shown = Omit<Proven, 'kind' | 'token'>
+type VerifiedIdentity = Omit<SaslSuccess, 'kind' | 'token'>
 
 const TOKEN_IS_GONE = { kind: 'refused', why: 'the delegation token has expired' } as const
 /** The syntax of mechanism names in RFC 4422. */
@@ -84,7 +88,7 @@ export class Login {
   #claimed: string | undefined
   #expiresMs = Infinity
   /** Returns whether the credential that the client presented is still valid. */
-  #counts = (): boolean => true
+  #isCredentialValid = (): boolean => true
 
   constructor(options: LoginOptions) {
     this.#options = options
@@ -95,7 +99,7 @@ export class Login {
   }
 
   /** True if the session expires, so that the client must re-authenticate. */
-  get endsSometime(): boolean {
+  get hasExpiry(): boolean {
     return this.#expiresMs !== Infinity
   }
 
@@ -103,15 +107,15 @@ export class Login {
   get isExpired(): boolean {
     if (this.#options.env.clock.monotonicMs() >= this.#expiresMs) return true
     // A delegation token may be expired early.
-    return this.#principal?.isByToken === true && !this.#counts()
+    return this.#principal?.isByToken === true && !this.#isCredentialValid()
   }
 
   /** The principal, if its user or delegation token has been deleted or its password has changed. Otherwise undefined. */
   get revoked(): Principal | undefined {
-    return this.#counts() ? undefined : this.#principal
+    return this.#isCredentialValid() ? undefined : this.#principal
   }
 
-  get takesBareTokens(): boolean {
+  get expectsRawTokens(): boolean {
     return this.#state.kind === 'tokens' && this.#state.bare
   }
 
@@ -140,7 +144,7 @@ export class Login {
   }
 
   /** Returns undefined if the token could not be checked. The connection then closes without a response, which makes clients retry. */
-  async authenticate(token: Uint8Array): Promise<TokenAnswer | undefined> {
+  async authenticate(token: Uint8Array): Promise<SaslResponse | undefined> {
     const begunMs = this.#options.env.clock.monotonicMs()
     try {
       return await this.#authenticate(token, begunMs)
@@ -153,7 +157,7 @@ export class Login {
     }
   }
 
-  async #authenticate(token: Uint8Array, begunMs: number): Promise<TokenAnswer | undefined> {
+  async #authenticate(token: Uint8Array, begunMs: number): Promise<SaslResponse | undefined> {
     const state = this.#state
     if (state.kind !== 'tokens') {
       await this.#refuse('SaslAuthenticate was received without a handshake', begunMs)
@@ -161,7 +165,7 @@ export class Login {
     }
     const step = await this.#step(state, token)
     if (step.kind === 'goes-on') return this.#answer(step.token, 0)
-    const why = step.kind === 'refused' ? step.why : this.#takenFor(step)
+    const why = step.kind === 'refused' ? step.why : this.#rejectionReason(step)
     if (step.kind === 'refused' || why !== undefined) {
       await this.#refuse(why ?? '', begunMs, state.mechanism)
       if (step.kind === 'refused' && step.isUnchecked === true) return undefined
@@ -174,17 +178,17 @@ export class Login {
     this.#principal = { type: 'User', name: step.user, ...isByToken }
     // Clients measure the session lifetime from the response.
     this.#expiresMs = this.#options.env.clock.monotonicMs() + (lifetimeMs ?? Infinity)
-    this.#counts = step.counts ?? (() => true)
+    this.#isCredentialValid = step.counts ?? (() => true)
     this.#options.onDone(this.#principal)
     return this.#answer(step.token, lifetimeMs ?? 0)
   }
 
-  #answer(token: Uint8Array, sessionLifetimeMs: number): TokenAnswer {
+  #answer(token: Uint8Array, sessionLifetimeMs: number): SaslResponse {
     return { errorCode: ErrorCode.NONE, errorMessage: null, token, sessionLifetimeMs }
   }
 
   /** The time until the configured re-authentication or the token's expiry, whichever is first. Undefined if unlimited. */
-  #lifetimeMsOf({ expiresMs = Infinity }: Proven, mechanism: Mechanism): number | undefined {
+  #lifetimeMsOf({ expiresMs = Infinity }: SaslSuccess, mechanism: Mechanism): number | undefined {
     const { configs, env } = this.#options
     const configuredMs = configs(mechanism)['connections.max.reauth.ms']
     const leftMs = Math.min(
@@ -195,15 +199,15 @@ export class Login {
   }
 
   /** Returns the reason to reject a client whose credentials were verified, or undefined to accept it. */
-  #takenFor({ user, counts }: Proven): string | undefined {
+  #rejectionReason({ user, counts }: SaslSuccess): string | undefined {
     if (this.#principal !== undefined && this.#principal.name !== user) {
       return 'the client re-authenticated as another user'
     }
     return counts?.() === false ? 'the credential was revoked meanwhile' : undefined
   }
 
-  async #step({ scram, mechanism }: Extract<State, { kind: 'tokens' }>, token: Uint8Array): Promise<Step> {
-    if (mechanism === 'OAUTHBEARER') return bearerStep(this.#options, token)
+  async #step({ scram, mechanism }: Extract<State, { kind: 'tokens' }>, token: Uint8Array): Promise<SaslStepResult> {
+    if (mechanism === 'OAUTHBEARER') return authenticateBearerToken(this.#options, token)
     if (scram !== undefined) {
       const answer = scram.step(tryDecodeUtf8(token) ?? '')
       if (answer.kind === 'refused') return answer
@@ -229,13 +233,13 @@ export class Login {
     this.#claimed = this.#options.users().users.has(user) ? user : undefined
   }
 
-  #byPassword(user: string, credential: ScramCredential): Shown {
+  #byPassword(user: string, credential: ScramCredential): VerifiedIdentity {
     const { users } = this.#options
-    return { user, counts: () => countsStill(credential, users().users.get(user)) }
+    return { user, counts: () => isScramCredentialCurrent(credential, users().users.get(user)) }
   }
 
   /** Returns undefined if the delegation token was deleted or has expired. */
-  #byToken(id: string): Shown | undefined {
+  #byToken(id: string): VerifiedIdentity | undefined {
     const { users, env } = this.#options
     const known = (): DelegationToken | undefined => {
       const token = users().delegationTokens.get(id)
@@ -256,7 +260,7 @@ export class Login {
         if (!isToken) this.#claim(user)
         // Compute the decoy for existing users too, so that response time does not reveal which users exist. A token id gets a
         // different decoy, so that sending a user name as a token id does not reveal this through the salt.
-        const decoy = decoyFor(users(), mechanism, isToken ? `\0${user}` : user)
+        const decoy = decoyCredentialFor(users(), mechanism, isToken ? `\0${user}` : user)
         const known = isToken ? tokenSecrets.credentialOf(mechanism, user) : users().users.get(user)?.get(mechanism)
         return known ?? decoy
       },
@@ -276,6 +280,6 @@ export class Login {
   }
 }
 
-function refusedAnswer(errorCode: ErrorCode, errorMessage: string | null): TokenAnswer {
+function refusedAnswer(errorCode: ErrorCode, errorMessage: string | null): SaslResponse {
   return { errorCode, errorMessage, token: NO_TOKEN, sessionLifetimeMs: 0 }
 }

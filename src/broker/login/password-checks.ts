@@ -9,7 +9,7 @@ import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import type { PlainLogin } from '../../security/sasl/plain.ts'
 import {
   credentialOf,
-  decoyOf,
+  decoyScramCredential,
   saltPassword,
   type ScramCredential,
   type ScramMechanism,
@@ -22,7 +22,7 @@ const PAUSE_MS_MIN = 1
 const WAITING_MAX = 1_000
 const REMEMBERED_MAX = 10_000
 
-interface Remembered {
+interface CachedPassword {
   /** The credential that the password matched. If the user no longer has it, the entry is stale. */
   readonly credential: ScramCredential
   readonly mac: Uint8Array
@@ -45,14 +45,14 @@ export interface KnownUsers {
 
 /** The user's credential or, for an unknown user, a decoy that no password matches. */
 function credentialFor(known: KnownUsers, mechanism: ScramMechanism, user: string): ScramCredential {
-  return known.users.get(user)?.get(mechanism) ?? decoyFor(known, mechanism, user)
+  return known.users.get(user)?.get(mechanism) ?? decoyCredentialFor(known, mechanism, user)
 }
 
-export const decoyFor = (
+export const decoyCredentialFor = (
   { decoySeed }: Pick<KnownUsers, 'decoySeed'>,
   mechanism: ScramMechanism,
   name: string,
-): ScramCredential => decoyOf(mechanism, decoySeed ?? NO_SEED, name)
+): ScramCredential => decoyScramCredential(mechanism, decoySeed ?? NO_SEED, name)
 
 /** The decoy seed of a cluster that has never had a user. */
 const NO_SEED = new Uint8Array(1)
@@ -61,7 +61,7 @@ export class PasswordChecks {
   readonly #env: { readonly clock: Clock; readonly timers: Timers }
   readonly #users: () => KnownUsers
   readonly #key: Uint8Array
-  readonly #remembered = new Map<string, Remembered>()
+  readonly #remembered = new Map<string, CachedPassword>()
   /** Queued fairly by client address. */
   readonly #waiting = new FairQueue<Waiting>(WAITING_MAX)
   #busy = false
@@ -77,7 +77,7 @@ export class PasswordChecks {
 
   check(login: PlainLogin, clientHost: string): Promise<PasswordVerdict> {
     const mac = hmacSha256(this.#key, [new TextEncoder().encode(login.password)])
-    const known = this.#asBefore({ login, mac })
+    const known = this.#cachedCredential({ login, mac })
     if (known !== undefined) return Promise.resolve(known)
     return new Promise((resolve) => {
       this.#waiting.push(clientHost, { login, mac, resolve })?.resolve('unchecked')
@@ -85,7 +85,7 @@ export class PasswordChecks {
     })
   }
 
-  #asBefore({ login: { user }, mac }: Omit<Waiting, 'resolve'>): ScramCredential | undefined {
+  #cachedCredential({ login: { user }, mac }: Omit<Waiting, 'resolve'>): ScramCredential | undefined {
     const before = this.#remembered.get(user)
     if (before === undefined || !equalMacs(before.mac, mac)) return undefined
     const { credential } = this.#credential(user)
@@ -101,7 +101,7 @@ export class PasswordChecks {
     const begunMs = clock.monotonicMs()
     const verdict = this.#compute(first.login, first.mac)
     first.resolve(verdict)
-    if (verdict !== 'wrong') this.#letInAlike()
+    if (verdict !== 'wrong') this.#acceptCachedWaiters()
     const tookMs = clock.monotonicMs() - begunMs
     timers.after(Math.max(PAUSE_MS_MIN, PAUSE_SHARE * tookMs), () => {
       this.#busy = false
@@ -110,9 +110,9 @@ export class PasswordChecks {
   }
 
   /** Accepts all waiters whose password is now cached. After a restart, all clients of a user connect at once. */
-  #letInAlike(): void {
+  #acceptCachedWaiters(): void {
     this.#waiting.filter((one) => {
-      const known = this.#asBefore(one)
+      const known = this.#cachedCredential(one)
       if (known !== undefined) one.resolve(known)
       return known === undefined
     })

@@ -7,16 +7,16 @@ import type { ClientListener } from '../connection/client-listener.ts'
 import type { Deadlines } from '../deadlines.ts'
 
 /** The delay before scanning the connections, so that a burst of changes costs one scan. */
-const LOOK_MS = 100
+const SCAN_DELAY_MS = 100
 /** How long in-flight requests get to complete. */
 const FINISH_MS_MAX = 500
 const NAMES_LOGGED_MAX = 10
 
-export class Revocations {
+export class RevokedSessionCloser {
   readonly #env: Pick<Env, 'timers' | 'log'>
   readonly #listeners: readonly ClientListener[]
   readonly #longPolls: Deadlines
-  #looking: Timer | undefined
+  #scanTimer: Timer | undefined
   #closed = false
 
   constructor(env: Pick<Env, 'timers' | 'log'>, listeners: readonly ClientListener[], longPolls: Deadlines) {
@@ -27,18 +27,18 @@ export class Revocations {
 
   usersChanged(): void {
     if (this.#closed) return
-    this.#looking ??= this.#env.timers.after(LOOK_MS, () => {
-      this.#looking = undefined
-      this.#look()
+    this.#scanTimer ??= this.#env.timers.after(SCAN_DELAY_MS, () => {
+      this.#scanTimer = undefined
+      this.#closeRevoked()
     })
   }
 
   close(): void {
     this.#closed = true
-    this.#looking?.cancel()
+    this.#scanTimer?.cancel()
   }
 
-  #look(): void {
+  #closeRevoked(): void {
     const ended: ClientConnection[] = []
     const names = new Set<string>()
     for (const { connections } of this.#listeners) {

@@ -1,6 +1,6 @@
 // The result of processing one SASL token from a client.
 
-export type Step =
+export type SaslStepResult =
   | { readonly kind: 'goes-on'; readonly token: Uint8Array }
   | {
       readonly kind: 'proven'
@@ -16,6 +16,6 @@ export type Step =
   /** `isUnchecked` means that the credential could not be checked, so the client may retry. */
   | { readonly kind: 'refused'; readonly why: string; readonly isUnchecked?: true }
 
-export type Proven = Extract<Step, { kind: 'proven' }>
+export type SaslSuccess = Extract<SaslStepResult, { kind: 'proven' }>
 
 export const NO_TOKEN = new Uint8Array(0)

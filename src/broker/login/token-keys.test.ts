@@ -12,7 +12,7 @@ import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
 import { PasswordChecks } from './password-checks.ts'
-import { TokenKeys } from './token-keys.ts'
+import { JwksCache } from './token-keys.ts'
 
 const HOUR_MS = 3_600_000
 const answerOf = (body: Uint8Array | string, status = 200): OutgoingAnswer => ({
@@ -40,7 +40,7 @@ function world(more: Readonly<Record<string, string>> = {}) {
     ...more,
   }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(texts)) })
-  const keys = new TokenKeys(env, () => configs)
+  const keys = new JwksCache(env, () => configs)
   const image = { ...EMPTY_METADATA, users: new Map() }
   const users = () => image
   const open = (): Login =>

@@ -2,7 +2,7 @@
 // a token arrives that none of them signed. While they cannot be loaded, the cached keys stay in use.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import { JWKS_ACCESS } from '../../base/config/login-configs.ts'
+import { JWKS_ACCESS_CONFIGS } from '../../base/config/login-configs.ts'
 import { certificatesIn } from '../../env/certificates.ts'
 import { DiskError } from '../../env/disk.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../../env/env.ts'
@@ -17,15 +17,15 @@ const FILE_REFRESH_MS = 5_000
 /** The minimum interval between reloads triggered by tokens, because anyone can send a token with an unknown key. */
 const FILE_PAUSE_MS = 100
 const ADDRESS_PAUSE_MS = 5_000
-const ANSWER_MS_MAX = 5_000
-const ANSWER_BYTES_MAX = 1024 * 1024
+const RESPONSE_MS_MAX = 5_000
+const RESPONSE_BYTES_MAX = 1024 * 1024
 const LOG_INTERVAL_MS = 60_000
 const UNREAD = 'the JWKS can not be read; the cached keys stay in use'
 
-export type TokenKeysEnv = Pick<Env, 'clock' | 'timers' | 'disk' | 'outgoingHttp' | 'log' | 'host'>
+export type JwksCacheEnv = Pick<Env, 'clock' | 'timers' | 'disk' | 'outgoingHttp' | 'log' | 'host'>
 
-export class TokenKeys {
-  readonly #env: TokenKeysEnv
+export class JwksCache {
+  readonly #env: JwksCacheEnv
   readonly #configs: () => BrokerConfigs
   readonly #quietLog: QuietLog
   /** The JWKS as last loaded. `#keys` is its verifier. */
@@ -39,7 +39,7 @@ export class TokenKeys {
   #timer: Timer | undefined
   #closed = false
 
-  constructor(env: TokenKeysEnv, configs: () => BrokerConfigs) {
+  constructor(env: JwksCacheEnv, configs: () => BrokerConfigs) {
     this.#env = env
     this.#configs = configs
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
@@ -68,13 +68,13 @@ export class TokenKeys {
   }
 
   /** The cached keys. Waits only for the first load. Undefined if no load has succeeded yet. */
-  async known(): Promise<TokenVerifier | undefined> {
+  async cachedKeys(): Promise<TokenVerifier | undefined> {
     if (this.#readAtMs === undefined) await this.#read()
     return this.#keys
   }
 
   /** Reloads the keys for a token that no cached key signed. Undefined if the reload fails. */
-  newer(): Promise<TokenVerifier | undefined> {
+  reload(): Promise<TokenVerifier | undefined> {
     this.#renewing ??= this.#renew().finally(() => (this.#renewing = undefined))
     return this.#renewing
   }
@@ -95,7 +95,7 @@ export class TokenKeys {
     this.#reading ??= this.#readOnce().finally(() => {
       this.#reading = undefined
       this.#readAtMs = this.#env.clock.monotonicMs()
-      this.#wait()
+      this.#scheduleRefresh()
     })
     return this.#reading
   }
@@ -133,8 +133,8 @@ export class TokenKeys {
       ...(await this.#authorities()),
       // Plain HTTP is allowed only for localhost, and a proxy could substitute its own keys.
       usesProxy: /^https:/i.test(url) && this.#configs()['chronik.sasl.oauthbearer.jwks.endpoint.proxy.enable'],
-      timeoutMs: ANSWER_MS_MAX,
-      bytesMax: ANSWER_BYTES_MAX,
+      timeoutMs: RESPONSE_MS_MAX,
+      bytesMax: RESPONSE_BYTES_MAX,
     })
     if (status === 200) return body
     const todo = status >= 300 && status < 400 ? '; give the URL that it redirects to' : ''
@@ -147,7 +147,7 @@ export class TokenKeys {
     if (path === '') return {}
     const token = new TextDecoder().decode(await readSmallFile(path, this.#env.disk)).trim()
     if (/^[\x21-\x7e]+$/.test(token)) return { authorization: `Bearer ${token}` }
-    throw new SyntaxError(`${JWKS_ACCESS.tokenFile}: ${path} must hold one token, without spaces`)
+    throw new SyntaxError(`${JWKS_ACCESS_CONFIGS.tokenFile}: ${path} must hold one token, without spaces`)
   }
 
   async #authorities(): Promise<{ readonly authorities?: Uint8Array }> {
@@ -155,10 +155,10 @@ export class TokenKeys {
     if (path === '') return {}
     const authorities = await readSmallFile(path, this.#env.disk)
     if (certificatesIn(authorities).length > 0) return { authorities }
-    throw new SyntaxError(`${JWKS_ACCESS.caFile}: ${path} holds no certificate in PEM`)
+    throw new SyntaxError(`${JWKS_ACCESS_CONFIGS.caFile}: ${path} holds no certificate in PEM`)
   }
 
-  #wait(): void {
+  #scheduleRefresh(): void {
     this.#timer?.cancel()
     if (this.#closed) return
     this.#timer = this.#env.timers.after(Math.min(this.#waitMs, TIMER_MS_MAX), () => {

@@ -4,7 +4,12 @@
 import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { hmacSha256 } from '../../security/mac.ts'
-import type { TokenKeySet, TokenRules, TokenVerdict, VerifiedToken } from '../../security/sasl/json-web-token.ts'
+import type {
+  TokenKeySet,
+  JwtValidationRules,
+  JwtVerificationResult,
+  VerifiedToken,
+} from '../../security/sasl/json-web-token.ts'
 
 const VERIFIED_TOKENS_MAX = 10_000
 /** Tokens with a longer user name are verified each time, so that the cache is bounded in bytes. */
@@ -37,7 +42,7 @@ export class TokenVerifier {
   }
 
   /** Returns `unchecked` if too many tokens are queued. */
-  async verify(token: string, rules: TokenRules): Promise<TokenVerdict | 'unchecked'> {
+  async verify(token: string, rules: JwtValidationRules): Promise<JwtVerificationResult | 'unchecked'> {
     const digest = hmacSha256(Buffer.from(JSON.stringify(rules)), [Buffer.from(token)])
     const id = Buffer.from(digest).toString('base64')
     const cached = this.#cached(id)
@@ -62,7 +67,7 @@ export class TokenVerifier {
     return undefined
   }
 
-  async #verifyAndCache(id: string, token: string, rules: TokenRules): Promise<TokenVerdict> {
+  async #verifyAndCache(id: string, token: string, rules: JwtValidationRules): Promise<JwtVerificationResult> {
     const { clock, host } = this.#env
     const nowMs = clock.nowMs()
     const verdict = await host.compute(() => this.#keys.verify(token, rules, nowMs))

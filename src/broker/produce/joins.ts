@@ -2,7 +2,7 @@
 // waits until the coordinator has added the partition (transaction version 2) or verified that the client did (version 1).
 
 import type { Partition } from '../../partition/partition.ts'
-import type { ProduceJoin } from '../../partition/produce.ts'
+import type { TransactionJoinOutcome } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import type { TransactionJoinPort } from '../../replicated-log/transaction-ports.ts'
@@ -12,7 +12,7 @@ export const IMPLICIT_JOIN_SINCE = 12
 const ABORTABLE_SINCE = 11
 
 /** The result if the coordinator did not respond. Clients retry this code without refreshing their metadata. */
-const UNANSWERED: ProduceJoin = {
+const UNANSWERED: TransactionJoinOutcome = {
   kind: 'refused',
   error: ErrorCode.NOT_ENOUGH_REPLICAS,
   message: 'the transaction coordinator could not verify the partition yet',
@@ -24,11 +24,11 @@ export function isTransactionalBatch(records: Uint8Array | null): records is Uin
   return header.magicAt(records, 0) === header.MAGIC_V2 && header.isTransactionalAt(records, 0)
 }
 
-export class ProduceJoins {
+export class ProduceTransactionJoins {
   readonly #port: TransactionJoinPort
   readonly #transactionalId: string
   readonly #version: number
-  readonly #joins = new Map<Partition, ProduceJoin>()
+  readonly #joins = new Map<Partition, TransactionJoinOutcome>()
   readonly #answers: Promise<void>[] = []
 
   constructor(port: TransactionJoinPort, request: { transactionalId: string; version: number }) {
@@ -42,7 +42,7 @@ export class ProduceJoins {
     return this.#answers.length === 0 ? undefined : Promise.all(this.#answers)
   }
 
-  of(partition: Partition): ProduceJoin | undefined {
+  of(partition: Partition): TransactionJoinOutcome | undefined {
     return this.#joins.get(partition)
   }
 
@@ -65,7 +65,7 @@ export class ProduceJoins {
       verifyOnly: this.#version < IMPLICIT_JOIN_SINCE,
     })
     const answered = joined.then((result) => {
-      const join: ProduceJoin =
+      const join: TransactionJoinOutcome =
         result.kind === 'joined'
           ? { kind: 'joined', guard, position: result.position }
           : this.#refusalOf(result.errorCode)
@@ -74,7 +74,7 @@ export class ProduceJoins {
     this.#answers.push(answered)
   }
 
-  #refusalOf(error: ErrorCode): ProduceJoin {
+  #refusalOf(error: ErrorCode): TransactionJoinOutcome {
     if (error === ErrorCode.COORDINATOR_NOT_AVAILABLE) return UNANSWERED
     if (error !== ErrorCode.TRANSACTION_ABORTABLE) return { kind: 'refused', error, message: null }
     return {

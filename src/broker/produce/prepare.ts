@@ -5,9 +5,9 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { localWaitMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
-import { isTransactionalBatch, ProduceJoins } from './joins.ts'
+import { isTransactionalBatch, ProduceTransactionJoins } from './joins.ts'
 import type { ProduceEntry } from './produce-entry.ts'
-import type { Prepared, ProduceOperation } from './produce-operation.ts'
+import type { ProducePreparation, ProduceOperation } from './produce-operation.ts'
 import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 
 /** Restored batches belong to no live transaction. */
@@ -21,11 +21,11 @@ export function needsPreparation(batch: ProduceEntry): boolean {
 }
 
 /** Calls `append` with freshly resolved targets; synchronously if there is nothing to wait for. */
-export function prepare<Result>(
+export function prepareProduce<Result>(
   services: Services,
   operation: ProduceOperation,
   transactionalId: string,
-  append: (prepared: Prepared) => Result,
+  append: (prepared: ProducePreparation) => Result,
 ): Result | Promise<Result> {
   type Next = () => Result | Promise<Result>
   const { batches, timeoutMs, context } = operation
@@ -39,7 +39,7 @@ export function prepare<Result>(
   return after(whenLoaded(services, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
     return after(checks?.answered, localWaitMs(timeoutMs), () => {
-      const joins = new ProduceJoins(services.transactions, { transactionalId, version: context.version })
+      const joins = new ProduceTransactionJoins(services.transactions, { transactionalId, version: context.version })
       for (const { target, records, isRestore } of batches) {
         if (typeof target === 'number' || isRestore) continue
         if (isTransactionalBatch(records)) joins.begin(target, records)

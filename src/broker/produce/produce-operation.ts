@@ -1,12 +1,12 @@
 // Appends the batches of one Produce request and waits for their commits, with one callback and one deadline for all of them. The logs
 // reference the operation until the commits resolve, possibly long after the response, so it keeps none of the appended bytes.
 
-import { minInSyncOf } from '../../base/config/topic-configs.ts'
+import { effectiveMinIsr } from '../../base/config/topic-configs.ts'
 import { Level } from '../../base/format-level.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import { commitErrorCode } from '../../partition/errors.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { onceSafe, type ProduceResult } from '../../partition/produce.ts'
+import { onceAcknowledgeable, type ProduceResult } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
@@ -14,12 +14,12 @@ import type { CommitOutcome } from '../../replicated-log/replicated-log.ts'
 import { allowsOnCluster } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
 import type { PendingDeadline } from '../deadlines.ts'
-import { CLOSE_CONNECTION, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
+import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { CurrentLeaders } from '../handlers/current-leaders.ts'
 import { localWaitMs } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import type { ProduceHolds } from './holds.ts'
-import { IMPLICIT_JOIN_SINCE, type ProduceJoins } from './joins.ts'
+import { IMPLICIT_JOIN_SINCE, type ProduceTransactionJoins } from './joins.ts'
 import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveTargets } from './produce-entry.ts'
 import { type SchemaIdChecks, schemaIdRefusal } from './schema-ids.ts'
 
@@ -34,8 +34,8 @@ export interface ProduceServices {
 }
 
 /** The results of the transaction joins and schema id checks that precede the append. */
-export interface Prepared {
-  readonly joins?: ProduceJoins | undefined
+export interface ProducePreparation {
+  readonly joins?: ProduceTransactionJoins | undefined
   readonly checks?: SchemaIdChecks | undefined
 }
 
@@ -52,14 +52,14 @@ export class ProduceOperation {
   readonly batches: readonly ProduceEntry[]
   readonly #topics: readonly ProduceTopic[]
   readonly #shared: ProduceServices
-  #prepared: Prepared | undefined
+  #prepared: ProducePreparation | undefined
   #wideTimestampsAllowed = false
   /** Batches that are held or not yet committed. */
   #pendingCount = 0
   #hasTimedOut = false
   /** True if Kafka would wait for followers here, in which case the request's timeout applies. */
   #awaitsFollowers = false
-  #complete: ((outcome: Outcome<Response>) => void) | undefined
+  #complete: ((outcome: HandlerOutcome<Response>) => void) | undefined
   #deadline: PendingDeadline | undefined
   #leaders: CurrentLeaders | undefined
   #firstRejected: ProduceEntry | undefined
@@ -87,7 +87,7 @@ export class ProduceOperation {
   }
 
   /** Must follow `resolve` without a wait in between. */
-  append(prepared?: Prepared): void {
+  append(prepared?: ProducePreparation): void {
     const { services, holds } = this.#shared
     this.#prepared = prepared
     this.#wideTimestampsAllowed = levelOf(services.controller.image) >= Level.WIDE_TIMESTAMPS
@@ -103,7 +103,7 @@ export class ProduceOperation {
   }
 
   /** Calls back when every batch is settled, or the request has timed out. */
-  onceCompleted(complete: (outcome: Outcome<Response>) => void): void {
+  onceCompleted(complete: (outcome: HandlerOutcome<Response>) => void): void {
     this.#complete = complete
     // A request that had to wait is accepted shortly after its append, so it may have settled already.
     if (this.isSettled) return this.#shared.respondSoon(this)
@@ -120,7 +120,7 @@ export class ProduceOperation {
   }
 
   /** A producer with acks=0 learns of an error by losing its connection. */
-  outcome(): Outcome<Response> {
+  outcome(): HandlerOutcome<Response> {
     if (this.acks === 0) return this.#firstRejected === undefined ? NO_REPLY : CLOSE_CONNECTION
     const nodeEndpoints = this.#leaders?.endpoints ?? []
     return { responses: this.#topics, throttleTimeMs: 0, nodeEndpoints }
@@ -180,12 +180,12 @@ export class ProduceOperation {
     batch.logStartOffset = log.logStart
     this.#awaitsFollowers ||= this.acks === -1 && log.voters.length > 1
     this.#pendingCount++
-    onceSafe(log, result, this.#settle, i)
+    onceAcknowledgeable(log, result, this.#settle, i)
   }
 
   /** A leader is in sync with itself, so the ISR is only counted if more replicas are required. */
   #inSyncCount(partition: Partition): number {
-    const isChecked = this.acks === -1 && minInSyncOf(partition.config, partition.log.voters.length) > 1
+    const isChecked = this.acks === -1 && effectiveMinIsr(partition.config, partition.log.voters.length) > 1
     return isChecked ? this.#shared.services.cluster.inSyncCount(partition) : 1
   }
 

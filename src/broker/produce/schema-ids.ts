@@ -61,7 +61,7 @@ export function schemaIdRefusal(
   if (partition.producers.judge.isWritten(batch)) return undefined
   // The producer's pipelined batches must not overtake the retry of this one.
   if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
-    partition.producers.judge.refused(batch, verdict.error)
+    partition.producers.judge.onRejected(batch, verdict.error)
   }
   return { kind: 'refused', ...verdict }
 }

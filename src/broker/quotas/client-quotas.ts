@@ -7,15 +7,15 @@ import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import {
   type ClientQuotaName,
-  type CONNECTION_RATE,
+  type CONNECTION_RATE_QUOTA,
   quotaEntityKey,
-  type QuotaInForce,
-  quotasInForce,
+  type EffectiveQuota,
+  effectiveQuotas,
 } from '../../security/client-quota.ts'
 import type { Principal } from '../../security/principal.ts'
-import { Mute } from './mute.ts'
+import { ConnectionMute } from './mute.ts'
 import { QuotaUsage } from './quota-usage.ts'
-import { RequestCharge } from './request-charge.ts'
+import { RequestQuotaCharge } from './request-charge.ts'
 import type { ThrottleCounts } from './throttle-counts.ts'
 import type { BurstSeconds } from './token-bucket.ts'
 
@@ -33,14 +33,14 @@ export interface ClientQuotasOptions {
 /** Clients can choose any number of ids, so beyond this limit the oldest usage entry is evicted. */
 const USAGES_MAX = 100_000
 /** How often idle usage entries are evicted. */
-const FORGET_MS = 60_000
+const EVICTION_INTERVAL_MS = 60_000
 
 export class ClientQuotas {
   readonly #options: ClientQuotasOptions
   readonly #timeWaitMsMax: number
   readonly #usages = new Map<string, QuotaUsage>()
   #timer: Timer | undefined
-  #isAny = false
+  #hasQuotas = false
   /** Incremented to invalidate the limits that connections have cached. */
   #version = 0
 
@@ -55,8 +55,8 @@ export class ClientQuotas {
     return this.#usages.size
   }
 
-  get isAny(): boolean {
-    return this.#isAny
+  get hasQuotas(): boolean {
+    return this.#hasQuotas
   }
 
   get version(): number {
@@ -66,24 +66,24 @@ export class ClientQuotas {
   /** Call when the quotas in the metadata have changed. */
   changed(): void {
     this.#version++
-    this.#isAny = this.#options.image().clientQuotas.size > 0
+    this.#hasQuotas = this.#options.image().clientQuotas.size > 0
   }
 
   /** Creates the quota lookup for one connection of this principal. */
-  of({ name }: Principal): LimitsOfUser {
-    return new LimitsOfUser(this, name)
+  of({ name }: Principal): ConnectionQuotas {
+    return new ConnectionQuotas(this, name)
   }
 
   find(user: string, clientId: string): ClientLimits | undefined {
-    const inForce = quotasInForce(this.#options.image().clientQuotas, user, clientId)
-    if (inForce.length === 0) return undefined
-    return Object.fromEntries(inForce.map((quota) => [quota.name, this.#usageOf(quota)]))
+    const activeQuotas = effectiveQuotas(this.#options.image().clientQuotas, user, clientId)
+    if (activeQuotas.length === 0) return undefined
+    return Object.fromEntries(activeQuotas.map((quota) => [quota.name, this.#usageOf(quota)]))
   }
 
-  charge(limits: ClientLimits, producedBytes: number): RequestCharge {
+  charge(limits: ClientLimits, producedBytes: number): RequestQuotaCharge {
     const { clock, counts } = this.#options
     const timeWaitMsMax = this.#timeWaitMsMax
-    return new RequestCharge({ limits, clock, counts, producedBytes, timeWaitMsMax })
+    return new RequestQuotaCharge({ limits, clock, counts, producedBytes, timeWaitMsMax })
   }
 
   /** Reports throttling to the metrics and the log, for a client that does not go through `charge`. */
@@ -92,15 +92,15 @@ export class ClientQuotas {
   }
 
   /** Creates the timer that mutes a connection while its client is throttled. */
-  mute(onEnd: () => void): Mute {
-    return new Mute({ ...this.#options, onEnd })
+  mute(onEnd: () => void): ConnectionMute {
+    return new ConnectionMute({ ...this.#options, onEnd })
   }
 
   close(): void {
     this.#timer?.cancel()
   }
 
-  #usageOf(quota: QuotaInForce): QuotaUsage {
+  #usageOf(quota: EffectiveQuota): QuotaUsage {
     const { name, value, entity, sharedBy } = quota
     const key = `${name} ${quotaEntityKey(sharedBy)}`
     const known = this.#usages.get(key)
@@ -109,29 +109,32 @@ export class ClientQuotas {
       known.entity = entity
       return known
     }
-    if (this.#usages.size >= USAGES_MAX) this.#forget(this.#usages.keys().next().value!)
+    if (this.#usages.size >= USAGES_MAX) this.#evict(this.#usages.keys().next().value!)
     const usage = new QuotaUsage(quota, burstSecondsOf(name, this.#options.configs))
     this.#usages.set(key, usage)
-    this.#timer ??= this.#options.timers.after(FORGET_MS, () => this.#forgetUnused())
+    this.#timer ??= this.#options.timers.after(EVICTION_INTERVAL_MS, () => this.#evictUnused())
     return usage
   }
 
-  #forgetUnused(): void {
+  #evictUnused(): void {
     const nowMs = this.#options.clock.monotonicMs()
-    for (const [key, usage] of this.#usages) if (usage.isUnused(nowMs)) this.#forget(key)
-    const again = (): void => this.#forgetUnused()
-    this.#timer = this.#usages.size === 0 ? undefined : this.#options.timers.after(FORGET_MS, again)
+    for (const [key, usage] of this.#usages) if (usage.isUnused(nowMs)) this.#evict(key)
+    const again = (): void => this.#evictUnused()
+    this.#timer = this.#usages.size === 0 ? undefined : this.#options.timers.after(EVICTION_INTERVAL_MS, again)
   }
 
   /** Evicts an entry. Connections that cached it look it up again, so that they keep sharing one. */
-  #forget(key: string): void {
+  #evict(key: string): void {
     this.#usages.delete(key)
     this.#version++
   }
 }
 
 /** The burst that Kafka allows a previously idle client before throttling it, in seconds of quota. */
-export function burstSecondsOf(name: ClientQuotaName | typeof CONNECTION_RATE, configs: BrokerConfigs): BurstSeconds {
+export function burstSecondsOf(
+  name: ClientQuotaName | typeof CONNECTION_RATE_QUOTA,
+  configs: BrokerConfigs,
+): BurstSeconds {
   if (name === 'controller_mutation_rate') {
     return configs['controller.quota.window.num'] * configs['controller.quota.window.size.seconds']
   }
@@ -139,7 +142,7 @@ export function burstSecondsOf(name: ClientQuotaName | typeof CONNECTION_RATE, c
 }
 
 /** Caches the quotas of one connection. The client id may change with each request, but rarely does. */
-export class LimitsOfUser {
+export class ConnectionQuotas {
   readonly #quotas: ClientQuotas
   readonly #user: string
   #version = -1
@@ -152,8 +155,8 @@ export class LimitsOfUser {
   }
 
   /** Starts tracking a request's quota usage. Returns undefined if no quota applies. */
-  charge(clientId: string | null, producedBytes: number): RequestCharge | undefined {
-    if (!this.#quotas.isAny) return undefined
+  charge(clientId: string | null, producedBytes: number): RequestQuotaCharge | undefined {
+    if (!this.#quotas.hasQuotas) return undefined
     const asked = clientId ?? ''
     if (this.#version !== this.#quotas.version || this.#clientId !== asked) {
       this.#limits = this.#quotas.find(this.#user, asked)

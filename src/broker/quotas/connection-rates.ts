@@ -4,7 +4,7 @@
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
-import { CONNECTION_RATE, quotaAddress } from '../../security/client-quota.ts'
+import { CONNECTION_RATE_QUOTA, normalizeQuotaAddress } from '../../security/client-quota.ts'
 import type { ThrottleCounts } from './throttle-counts.ts'
 import { type BurstSeconds, TokenBucket } from './token-bucket.ts'
 
@@ -31,7 +31,7 @@ const ADDRESSES_MAX = 10_000
 type AddressQuotas = ReadonlyMap<string | undefined, number>
 
 /** A new connection that is waiting to be served. */
-interface Arrival {
+interface PendingConnection {
   serve(): void
 }
 
@@ -40,15 +40,15 @@ export class ConnectionRates {
   /** Cached from the metadata. Undefined until the next connection reloads it. */
   #quotas: AddressQuotas | undefined
   readonly #byAddress = new Map<string, TokenBucket>()
-  readonly #ofNode: TokenBucket
+  readonly #nodeBucket: TokenBucket
   #held = 0
   /** Connections waiting for the node-wide rate, in arrival order. */
-  readonly #waiting = new Set<Arrival>()
+  readonly #waiting = new Set<PendingConnection>()
   #timer: Timer | undefined
 
   constructor(options: ConnectionRatesOptions) {
     this.#options = options
-    this.#ofNode = new TokenBucket(options.burstSeconds)
+    this.#nodeBucket = new TokenBucket(options.burstSeconds)
   }
 
   /** Call when the quotas in the metadata have changed. */
@@ -59,9 +59,9 @@ export class ConnectionRates {
   #lookUp(): AddressQuotas {
     const quotas = new Map<string | undefined, number>()
     for (const { entity, values } of this.#options.image().clientQuotas.values()) {
-      const rate = values.get(CONNECTION_RATE)
+      const rate = values.get(CONNECTION_RATE_QUOTA)
       if (entity.ip === undefined || rate === undefined) continue
-      quotas.set(entity.ip === null ? undefined : quotaAddress(entity.ip), rate)
+      quotas.set(entity.ip === null ? undefined : normalizeQuotaAddress(entity.ip), rate)
     }
     if (quotas.size === 0) this.#byAddress.clear()
     return quotas
@@ -71,7 +71,7 @@ export class ConnectionRates {
   admits(connection: Connection): boolean {
     const quotas = (this.#quotas ??= this.#lookUp())
     if (quotas.size === 0) return true
-    const address = quotaAddress(connection.remote.host)
+    const address = normalizeQuotaAddress(connection.remote.host)
     const limit = quotas.get(address) ?? quotas.get(undefined)
     if (limit === undefined) return true
     const { clock, waitMsMax, counts, timers } = this.#options
@@ -83,7 +83,7 @@ export class ConnectionRates {
       return true
     }
     const ip = quotas.has(address) ? address : null
-    const exceeded = { name: CONNECTION_RATE, entity: { ip }, sharedBy: { ip: address } }
+    const exceeded = { name: CONNECTION_RATE_QUOTA, entity: { ip }, sharedBy: { ip: address } }
     counts.add(exceeded, waitMs)
     const timer = timers.after(this.#held < HELD_MAX ? waitMs : 0, () => connection.destroy())
     const onClose = (): void => {
@@ -97,14 +97,14 @@ export class ConnectionRates {
   }
 
   /** Serves the connection at once, or queues it if the node-wide rate is exceeded. */
-  serveInTurn(arrival: Arrival): void {
+  serveOrQueue(arrival: PendingConnection): void {
     if (this.#waiting.size === 0 && this.#options.nodeRate() >= UNLIMITED) return arrival.serve()
     this.#waiting.add(arrival)
     if (this.#timer === undefined) this.#serveNext()
   }
 
   /** Call when the connection has closed, whether or not it was served. */
-  forget(arrival: Arrival): void {
+  forget(arrival: PendingConnection): void {
     this.#waiting.delete(arrival)
   }
 
@@ -119,12 +119,12 @@ export class ConnectionRates {
     const nowMs = clock.monotonicMs()
     const rate = Math.max(1, nodeRate())
     for (const arrival of this.#waiting) {
-      const waitMs = this.#ofNode.waitMs(rate, nowMs, 1)
+      const waitMs = this.#nodeBucket.waitMs(rate, nowMs, 1)
       if (waitMs > 0) {
         this.#timer = timers.after(waitMs, () => this.#serveNext())
         break
       }
-      this.#ofNode.take(1, rate, nowMs)
+      this.#nodeBucket.take(1, rate, nowMs)
       this.#waiting.delete(arrival)
       arrival.serve()
     }

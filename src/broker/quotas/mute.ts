@@ -3,19 +3,19 @@
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { ThrottleCounts } from './throttle-counts.ts'
 
-export interface MuteOptions {
+export interface ConnectionMuteOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly counts: ThrottleCounts
   readonly onEnd: () => void
 }
 
-export class Mute {
-  readonly #options: MuteOptions
+export class ConnectionMute {
+  readonly #options: ConnectionMuteOptions
   #untilMs = -Infinity
   #timer: Timer | undefined
 
-  constructor(options: MuteOptions) {
+  constructor(options: ConnectionMuteOptions) {
     this.#options = options
   }
 

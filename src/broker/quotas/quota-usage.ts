@@ -1,6 +1,6 @@
 // The usage of one quota by the clients that share it.
 
-import type { ClientQuotaName, QuotaEntity, QuotaInForce } from '../../security/client-quota.ts'
+import type { ClientQuotaName, QuotaEntity, EffectiveQuota } from '../../security/client-quota.ts'
 import { type BurstSeconds, TokenBucket } from './token-bucket.ts'
 
 export class QuotaUsage {
@@ -12,7 +12,7 @@ export class QuotaUsage {
   readonly sharedBy: QuotaEntity
   readonly #bucket: TokenBucket
 
-  constructor({ name, value, entity, sharedBy }: QuotaInForce, burstSeconds: BurstSeconds) {
+  constructor({ name, value, entity, sharedBy }: EffectiveQuota, burstSeconds: BurstSeconds) {
     this.name = name
     this.limit = value
     this.entity = entity

@@ -9,7 +9,7 @@ import type { ClientLimits } from './client-quotas.ts'
 import type { QuotaUsage } from './quota-usage.ts'
 import type { ThrottleCounts } from './throttle-counts.ts'
 
-export interface RequestChargeOptions {
+export interface RequestQuotaChargeOptions {
   readonly limits: ClientLimits
   readonly clock: Clock
   readonly counts: ThrottleCounts
@@ -21,8 +21,8 @@ export interface RequestChargeOptions {
 
 const PERCENT_PER_MS = 100 / 1000
 
-export class RequestCharge {
-  readonly #options: RequestChargeOptions
+export class RequestQuotaCharge {
+  readonly #options: RequestQuotaChargeOptions
   /** When the event loop started working on this request. Undefined while paused, or without a request time quota. */
   #busySinceMs: number | undefined
   #busyMs = 0
@@ -30,9 +30,9 @@ export class RequestCharge {
   /** The quota that causes the longest throttle time. */
   #exceeded: QuotaUsage | undefined
   /** True if the mutation quota throttles this request, because a mutation was rejected or could not be rejected. */
-  #waitsForChanges = false
+  #isMutationThrottled = false
 
-  constructor(options: RequestChargeOptions) {
+  constructor(options: RequestQuotaChargeOptions) {
     this.#options = options
     this.resume()
   }
@@ -58,7 +58,7 @@ export class RequestCharge {
     const nowMs = this.#nowMs()
     const waitMs = quota.waitMs(nowMs, bytes)
     if (waitMs === 0) quota.add(bytes, nowMs)
-    this.#hold(quota, waitMs === 0 ? quota.waitMs(nowMs) : waitMs)
+    this.#throttleFor(quota, waitMs === 0 ? quota.waitMs(nowMs) : waitMs)
     return waitMs === 0
   }
 
@@ -66,13 +66,13 @@ export class RequestCharge {
    * Whether this many partitions may be created or deleted (KIP-599). A client too old to know the error (`refusable` is false) is
    * allowed, and throttled afterwards.
    */
-  mayChange(partitions: number, { refusable }: { readonly refusable: boolean }): boolean {
+  mayMutatePartitions(partitions: number, { refusable }: { readonly refusable: boolean }): boolean {
     const { controller_mutation_rate: quota } = this.#options.limits
     if (quota === undefined || partitions === 0) return true
     const nowMs = this.#nowMs()
     const isRefused = refusable && quota.waitMs(nowMs) > 0
     if (!isRefused) quota.add(partitions, nowMs)
-    if (isRefused || !refusable) this.#waitsForChanges = true
+    if (isRefused || !refusable) this.#isMutationThrottled = true
     return !isRefused
   }
 
@@ -83,13 +83,13 @@ export class RequestCharge {
     const { producer_byte_rate: produced, controller_mutation_rate: changes } = limits
     if (produced !== undefined && producedBytes > 0) {
       produced.add(producedBytes, nowMs)
-      this.#hold(produced, produced.waitMs(nowMs))
+      this.#throttleFor(produced, produced.waitMs(nowMs))
     }
-    if (changes !== undefined && this.#waitsForChanges) this.#hold(changes, changes.waitMs(nowMs))
+    if (changes !== undefined && this.#isMutationThrottled) this.#throttleFor(changes, changes.waitMs(nowMs))
     const { request_percentage: time } = limits
     if (time !== undefined && hasResponse) {
       this.#addTime(time)
-      this.#hold(time, Math.min(timeWaitMsMax, time.waitMs(nowMs)))
+      this.#throttleFor(time, Math.min(timeWaitMsMax, time.waitMs(nowMs)))
     }
     if (this.#exceeded !== undefined) this.#options.counts.add(this.#exceeded, this.#waitMs)
     return this.#waitMs
@@ -108,7 +108,7 @@ export class RequestCharge {
     this.resume()
   }
 
-  #hold(quota: QuotaUsage, ms: number): void {
+  #throttleFor(quota: QuotaUsage, ms: number): void {
     const waitMs = Math.min(ms, TIMER_MS_MAX)
     if (waitMs <= this.#waitMs) return
     this.#waitMs = waitMs

@@ -3,7 +3,7 @@
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
-import { CONNECTION_RATE } from '../../security/client-quota.ts'
+import { CONNECTION_RATE_QUOTA } from '../../security/client-quota.ts'
 import { burstSecondsOf, ClientQuotas } from './client-quotas.ts'
 import { ConnectionRates } from './connection-rates.ts'
 import { ThrottleCounts } from './throttle-counts.ts'
@@ -21,7 +21,7 @@ export class Throttling {
     const quotas = new ClientQuotas({ ...shared, configs })
     const rates = new ConnectionRates({
       ...shared,
-      burstSeconds: burstSecondsOf(CONNECTION_RATE, configs),
+      burstSeconds: burstSecondsOf(CONNECTION_RATE_QUOTA, configs),
       waitMsMax: configs['quota.window.size.seconds'] * 1000,
       nodeRate: () => metadata.brokerConfigs()['max.connection.creation.rate'],
     })

@@ -4,20 +4,20 @@ import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import { logInOn, passwordOf } from './logins.ts'
+import { authenticatePlain, setPasswordChanges } from './logins.ts'
 import { rigFor } from './requests.ts'
 import { groupsDouble } from './rig.ts'
 
-export type Rule = (operation: AclOperation, resource: AclResource, name: string) => boolean
+export type AuthorizerRule = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
 /** An authorizer that decides by a replaceable rule, and records each check. */
-export class Recorder implements Authorizer {
+export class RecordingAuthorizer implements Authorizer {
   readonly asked = new Set<string>()
   readonly requesters: Requester[] = []
-  may: Rule = () => true
+  may: AuthorizerRule = () => true
 
   allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean {
-    this.asked.add(right(operation, resource))
+    this.asked.add(aclCheckText(operation, resource))
     this.requesters.push(requester)
     return this.may(operation, resource, name)
   }
@@ -31,10 +31,10 @@ const nameOf = (names: Readonly<Record<string, number>>, code: number): string =
   Object.entries(names).find(([, one]) => one === code)![0]
 
 /** Formats an operation and a resource type for comparison in tests. */
-export const right = (operation: AclOperation, resource: AclResource): string =>
+export const aclCheckText = (operation: AclOperation, resource: AclResource): string =>
   `${nameOf(AclOperation, operation)} ${nameOf(AclResource, resource)}`
 
-export const allGroups = groupsDouble({
+export const succeedingGroupCoordinator = groupsDouble({
   joinGroup: () =>
     Promise.resolve({ errorCode: 0, protocolName: '', leader: '', memberId: '', members: [], generationId: 1 }),
   syncGroup: () => Promise.resolve({ errorCode: 0, assignment: new Uint8Array() }),
@@ -82,17 +82,17 @@ export const allGroups = groupsDouble({
 })
 
 export async function accessRig(t: TestContext) {
-  const authorizer = new Recorder()
+  const authorizer = new RecordingAuthorizer()
   const rig = await rigFor(t, {
     authorizer,
-    groups: allGroups,
+    groups: succeedingGroupCoordinator,
     listeners: ['PLAINTEXT', 'SASL_PLAINTEXT'],
     configs: { 'sasl.enabled.mechanisms': 'PLAIN', 'delegation.token.secret.key': 'k' },
   })
   await rig.createTopic('there')
-  await rig.controller.alterUsers(passwordOf('alice', 'a'))
+  await rig.controller.alterUsers(setPasswordChanges('alice', 'a'))
   const user = await rig.connect('SASL_PLAINTEXT')
-  await logInOn(user, 'alice', 'a')
+  await authenticatePlain(user, 'alice', 'a')
   const carl = { type: 'User', name: 'carl' }
   const token = { owner: carl, requester: carl, renewers: [], lifetimeMs: -1 }
   const { errorCode } = await rig.controller.createToken(token)

@@ -5,7 +5,7 @@ import { credentialText, type UserChange } from '../../controller/alter-users.ts
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
-import { plainToken } from '../../security/sasl/plain.ts'
+import { encodeSaslPlainMessage } from '../../security/sasl/plain.ts'
 import {
   credentialOf,
   saltPassword,
@@ -17,7 +17,7 @@ import type { RawClient } from './raw-client.ts'
 export const MECHANISMS = Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]
 
 /** The changes that set the user's password for every SCRAM mechanism. */
-export function passwordOf(user: string, password: string): UserChange[] {
+export function setPasswordChanges(user: string, password: string): UserChange[] {
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   return MECHANISMS.map((mechanism) => {
     const salted = saltPassword(mechanism, password, options)
@@ -27,15 +27,15 @@ export function passwordOf(user: string, password: string): UserChange[] {
 }
 
 /** The changes that delete the user's credentials for every SCRAM mechanism. */
-export const removalOf = (user: string): UserChange[] =>
+export const deleteUserChanges = (user: string): UserChange[] =>
   MECHANISMS.map((mechanism) => {
     return { user, mechanism: SCRAM_MECHANISMS[mechanism].number, credential: null }
   })
 
 /** Authenticates the client with SASL/PLAIN. */
-export async function logInOn(client: RawClient, user: string, password: string): Promise<void> {
+export async function authenticatePlain(client: RawClient, user: string, password: string): Promise<void> {
   await client.send(saslHandshake, 1, { mechanism: 'PLAIN' })
-  const authBytes = plainToken({ user, password })
+  const authBytes = encodeSaslPlainMessage({ user, password })
   const { errorCode } = await client.send(saslAuthenticate, 2, { authBytes })
   assert.equal(errorCode, 0)
 }

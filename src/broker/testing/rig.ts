@@ -57,7 +57,7 @@ export function groupsDouble(
     onTopicsDeleted: () => {},
     findCoordinator: unexpected,
     describeConsumerGroup: (groupId) => Promise.resolve({ ...CONSUMER_GROUP, groupId }),
-    route: () => ({ shard: undefined, errorCode: 16 }),
+    route: () => ({ coordinatorPartition: undefined, errorCode: 16 }),
     close: () => {},
     ...changes,
   }

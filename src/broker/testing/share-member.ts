@@ -8,8 +8,8 @@ import { dataRecordsIn } from '../../records/read.ts'
 import type { RawClient } from './raw-client.ts'
 
 /** First offset, last offset, and either one acknowledge type or one per offset. */
-export type Acknowledged = readonly [firstOffset: number, lastOffset: number, ...types: number[]]
-type FetchChanges = Partial<RequestInputOf<typeof APIS.ShareFetch>> & { readonly acks?: readonly Acknowledged[] }
+export type AcknowledgedRange = readonly [firstOffset: number, lastOffset: number, ...types: number[]]
+type FetchChanges = Partial<RequestInputOf<typeof APIS.ShareFetch>> & { readonly acks?: readonly AcknowledgedRange[] }
 
 export class ShareMember {
   readonly client: RawClient
@@ -57,13 +57,16 @@ export class ShareMember {
     return acquired
   }
 
-  async acknowledge(acks: readonly Acknowledged[], changes: { shareSessionEpoch?: number; isRenewAck?: boolean } = {}) {
+  async acknowledge(
+    acks: readonly AcknowledgedRange[],
+    changes: { shareSessionEpoch?: number; isRenewAck?: boolean } = {},
+  ) {
     const request = { ...this.#names, shareSessionEpoch: this.#epoch++, topics: this.#topics(acks), ...changes }
     const response = await this.client.send(APIS.ShareAcknowledge, 2, request)
     return errorName(response.errorCode || (response.responses[0]?.partitions[0]?.errorCode ?? 0))
   }
 
-  #topics(acks: readonly Acknowledged[]) {
+  #topics(acks: readonly AcknowledgedRange[]) {
     const acknowledgementBatches = acks.map(([firstOffset, lastOffset, ...acknowledgeTypes]) => ({
       firstOffset,
       lastOffset,

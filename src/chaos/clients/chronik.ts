@@ -5,7 +5,7 @@ import { ProduceError } from '../../client/producer/produce-batch.ts'
 import { Producer } from '../../client/producer/producer.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { addressesOf } from './addresses.ts'
-import { Load, loadArguments, NotAcknowledged } from './load.ts'
+import { LoadGenerator, loadArguments, NotAcknowledged } from './load.ts'
 
 const given = loadArguments()
 const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(given.bootstrap) })
@@ -17,7 +17,7 @@ const producer = new Producer(cluster, {
 })
 const encoder = new TextEncoder()
 
-const load = new Load(given, async ({ partition, key, value }) => {
+const load = new LoadGenerator(given, async ({ partition, key, value }) => {
   try {
     const headers = [{ key: encoder.encode('from'), value: encoder.encode(given.name) }]
     const record = { key: encoder.encode(key), value: encoder.encode(value), headers }

@@ -9,12 +9,12 @@ import { errorName } from '../../protocol/error-codes.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { buildBatch } from '../../records/build.ts'
-import type { Body, Recorder } from '../history/recorder.ts'
+import type { OperationBody, Recorder } from '../history/recorder.ts'
 import { crcOf } from '../history/tokens.ts'
-import { fetchOn } from './reading.ts'
+import { fetchFromNode } from './reading.ts'
 import { nowMs } from './load.ts'
 
-export interface DirectAnswer {
+export interface SingleNodeResult {
   /** The Kafka error name, `NONE` on success. It starts with `no answer` if the connection closed or the request timed out. */
   readonly error: string
   /** The produced record's offset, or the latest offset. It is -1 on error. */
@@ -27,7 +27,7 @@ const ANSWER_MS_MAX = 60_000
 const PRODUCE_VERSION_MAX = 12
 const LATEST = -1
 
-export class Direct {
+export class SingleNodeClient {
   readonly #connection: BrokerConnection
   readonly #recorder: Recorder
   readonly #topic: string
@@ -48,17 +48,17 @@ export class Direct {
     recorder: Recorder,
     topic: string,
     name: string,
-  ): Promise<Direct> {
+  ): Promise<SingleNodeClient> {
     const options = { ...CONNECTION_DEFAULTS, clientId: name, requestTimeoutMs: ANSWER_MS_MAX }
     const connection = await BrokerConnection.open(env, address, options)
-    return new Direct(connection, recorder, topic, name)
+    return new SingleNodeClient(connection, recorder, topic, name)
   }
 
   /** Produces one record with acks=all. `timeoutMs` is how long the node may wait for replication. */
-  async produce(partition: number, timeoutMs: number): Promise<DirectAnswer> {
+  async produce(partition: number, timeoutMs: number): Promise<SingleNodeResult> {
     const value = `${this.#name}/${this.#sent++}`
     const bytes = new TextEncoder().encode(`${value}\n`)
-    const body = (answer: DirectAnswer | undefined): Body => {
+    const body = (answer: SingleNodeResult | undefined): OperationBody => {
       const ok = answer?.error === 'NONE'
       const record = {
         topic: this.#topic,
@@ -90,7 +90,7 @@ export class Direct {
   }
 
   /** The offset after the last committed record, according to this node. */
-  latest(partition: number): Promise<DirectAnswer> {
+  latest(partition: number): Promise<SingleNodeResult> {
     return this.#answer(async () => {
       const response = await this.#connection.request(listOffsets, () => ({
         replicaId: -1,
@@ -103,14 +103,14 @@ export class Direct {
   }
 
   /** Fetches from offset `from` and adds the records to the history. The result's offset is the next one to fetch. */
-  fetch(partition: number, from: number): Promise<DirectAnswer> {
+  fetch(partition: number, from: number): Promise<SingleNodeResult> {
     const topic = this.#topic
     const process = `${this.#name}-fetch`
     this.#recorder.note(process, { kind: 'assign', positions: [{ topic, partition, from }] })
     const begun = this.#recorder.begin(process)
     return this.#answer(async () => {
       try {
-        const found = await fetchOn(this.#connection, { topic, partition, offset: from })
+        const found = await fetchFromNode(this.#connection, { topic, partition, offset: from })
         this.#recorder.end(begun, { kind: 'poll', records: found.records })
         return [0, found.next]
       } catch (error) {
@@ -121,7 +121,7 @@ export class Direct {
     })
   }
 
-  async #answer(ask: () => Promise<readonly [number, number]>): Promise<DirectAnswer> {
+  async #answer(ask: () => Promise<readonly [number, number]>): Promise<SingleNodeResult> {
     try {
       const [code, offset] = await ask()
       return { error: errorName(code), offset: code === 0 ? offset : -1, atMs: nowMs() }

@@ -2,13 +2,13 @@
 // report goes into the history. clients/load.ts describes the protocol.
 
 import { LineProgram } from '../processes/line-program.ts'
-import type { Begun, Body, Recorder } from '../history/recorder.ts'
+import type { OperationInvocation, OperationBody, Recorder } from '../history/recorder.ts'
 import type { CallOutcome } from '../history/history.ts'
 import { crcOf } from '../history/tokens.ts'
 import type { LoadArguments } from './load.ts'
 import type { ClientKind } from './load-clients.ts'
 
-export interface DriverOptions extends Omit<LoadArguments, 'acks'> {
+export interface LoadDriverOptions extends Omit<LoadArguments, 'acks'> {
   readonly client: ClientKind
   /** The producer's `linger.ms`, or undefined for the client's default. librdkafka and Java only. */
   readonly lingerMs?: number
@@ -32,17 +32,17 @@ export interface Delivery {
 
 interface Open {
   readonly delivery: Delivery
-  readonly begun: Begun
+  readonly begun: OperationInvocation
 }
 
 const encoder = new TextEncoder()
 
-export class Driver {
+export class LoadDriver {
   readonly name: string
   readonly deliveries: Delivery[] = []
   /** The number of completed deliveries, by outcome. */
   readonly settled: Record<CallOutcome, number> = { ok: 0, fail: 0, indeterminate: 0 }
-  readonly #options: DriverOptions
+  readonly #options: LoadDriverOptions
   readonly #recorder: Recorder
   readonly #program: LineProgram
   readonly #open = new Map<number, Open>()
@@ -51,7 +51,7 @@ export class Driver {
   #saidDone: (() => void) | undefined
   #failed: ((error: Error) => void) | undefined
 
-  constructor(options: DriverOptions, recorder: Recorder) {
+  constructor(options: LoadDriverOptions, recorder: Recorder) {
     this.name = options.name
     this.#options = options
     this.#recorder = recorder
@@ -94,7 +94,7 @@ export class Driver {
     return {
       done,
       stop: async () => {
-        this.#program.tell('stop')
+        this.#program.writeLine('stop')
         await done
       },
     }
@@ -104,7 +104,7 @@ export class Driver {
     return new Promise((resolve, reject) => {
       this.#saidDone = resolve
       this.#failed = reject
-      this.#program.tell(`send ${count} ${rate}`)
+      this.#program.writeLine(`send ${count} ${rate}`)
     })
   }
 
@@ -133,7 +133,7 @@ export class Driver {
         break
       }
       default:
-        this.#program.overhear(`${line}\n`)
+        this.#program.captureOutput(`${line}\n`)
     }
   }
 
@@ -153,7 +153,7 @@ export class Driver {
     this.#recorder.end(open.begun, this.#body(open.delivery))
   }
 
-  #body({ n, partition, outcome, offset }: Delivery): Body {
+  #body({ n, partition, outcome, offset }: Delivery): OperationBody {
     const { topic, recordBytes, client } = this.#options
     const { acks, idempotent, ordered } = client
     const token = `${this.name}/${n}`

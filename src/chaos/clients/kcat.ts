@@ -3,7 +3,7 @@
 
 import { Limiter } from '../../env/limiter.ts'
 import { run } from '../processes/process.ts'
-import { Load, loadArguments, NotAcknowledged, type LoadRecord } from './load.ts'
+import { LoadGenerator, loadArguments, NotAcknowledged, type LoadRecord } from './load.ts'
 
 const AT_ONCE_MAX = 64
 /** kcat waits for its queue to drain slightly longer than the message timeout. */
@@ -37,4 +37,4 @@ async function inTurn(record: LoadRecord): Promise<number> {
   }
 }
 
-new Load(given, inTurn).serve()
+new LoadGenerator(given, inTurn).serve()

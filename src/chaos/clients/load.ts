@@ -67,7 +67,7 @@ const TICK_MS = 4
  * Sends records on the harness's command. `deliver` resolves with the offset or rejects, with `NotAcknowledged` if it knows the
  * record's fate.
  */
-export class Load {
+export class LoadGenerator {
   readonly #given: LoadArguments
   readonly #deliver: (record: LoadRecord) => Promise<number>
   #next = 0

@@ -10,7 +10,7 @@ import { sleep, realTime } from '../processes/process.ts'
 import { poll, RetryLoop } from '../../env/retry.ts'
 import { nowMs } from './load.ts'
 
-export interface Seen {
+export interface LeaderObservation {
   readonly atMs: number
   /** The node that reported this state. */
   readonly node: number
@@ -27,15 +27,15 @@ const ASK_EVERY_MS = 5
 const ASK_AGAIN_MS = 15
 const ANSWER_MS_MAX = 1_000
 
-export class Monitor {
+export class MetadataMonitor {
   readonly topic: string
   readonly #env: ClientEnv
   readonly #nodes: ReadonlyMap<number, NetAddress>
   readonly #isRunning: (node: number) => boolean
   readonly #askEveryMs: number
-  readonly #log: Seen[] = []
+  readonly #log: LeaderObservation[] = []
   /** The latest observation, keyed by `<node> <partition>`. */
-  readonly #latest = new Map<string, Seen>()
+  readonly #latest = new Map<string, LeaderObservation>()
   readonly #loops: Promise<void>[] = []
   #closed = false
 
@@ -63,16 +63,16 @@ export class Monitor {
   }
 
   /** All changes so far, oldest first. */
-  get log(): readonly Seen[] {
+  get log(): readonly LeaderObservation[] {
     return this.#log
   }
 
   /** The node's latest report for the partition, or undefined if there is none or the node has stopped responding. */
-  view(node: number, partition: number): Seen | undefined {
+  view(node: number, partition: number): LeaderObservation | undefined {
     return this.#latest.get(`${node} ${partition}`)
   }
 
-  views(partition: number): Seen[] {
+  views(partition: number): LeaderObservation[] {
     return [...this.#nodes.keys()].flatMap((node) => this.view(node, partition) ?? [])
   }
 
@@ -111,7 +111,12 @@ export class Monitor {
   }
 
   /** Returns the first change at or after `fromMs` that satisfies `wanted`, waiting for it if necessary. */
-  async when(what: string, fromMs: number, timeoutMs: number, wanted: (seen: Seen) => boolean): Promise<Seen> {
+  async when(
+    what: string,
+    fromMs: number,
+    timeoutMs: number,
+    wanted: (seen: LeaderObservation) => boolean,
+  ): Promise<LeaderObservation> {
     const loop = new RetryLoop(realTime, { delay: ASK_EVERY_MS, timeoutMs })
     let next = 0
     do {
@@ -176,7 +181,7 @@ export class Monitor {
     }
   }
 
-  #take(seen: Seen): void {
+  #take(seen: LeaderObservation): void {
     const key = `${seen.node} ${seen.partition}`
     const before = this.#latest.get(key)
     this.#latest.set(key, seen)
@@ -195,6 +200,6 @@ export class Monitor {
   }
 }
 
-function show(seen: Seen | undefined): string {
+function show(seen: LeaderObservation | undefined): string {
   return seen === undefined ? 'no response' : `leader ${seen.leader}, ISR ${seen.isr.join(' ')}`
 }

@@ -7,7 +7,7 @@ import type { BrokerConnection } from '../../client/connection.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { baseOffsetAt, isControlAt, lastOffsetAt, producerIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { recordsOf, type LogRecord } from '../../records/read.ts'
-import type { Bytes, SeenRecord } from '../history/history.ts'
+import type { BatchBytesRead, SeenRecord } from '../history/history.ts'
 import { crcOf, tokenOf } from '../history/tokens.ts'
 
 /** Later versions identify topics by id only. */
@@ -17,26 +17,26 @@ export interface Fetched {
   readonly logStart: number
   readonly highWatermark: number
   readonly records: readonly SeenRecord[]
-  readonly batches: Bytes['batches']
+  readonly batches: BatchBytesRead['batches']
   /** The offset after the last batch. */
   readonly next: number
 }
 
-export interface LogPlace {
+export interface FetchLocation {
   readonly topic: string
   readonly partition: number
   readonly offset: number
 }
 
 /** Sends one fetch to the leader. After a failure, the next call looks up the leader again. Throws `KafkaError` or `RequestError`. */
-export function fetchRaw(cluster: Cluster, at: LogPlace, incarnation = at.topic): Promise<Fetched> {
-  return fromLeader(cluster, at, (connection) => fetchOn(connection, at, incarnation))
+export function fetchRaw(cluster: Cluster, at: FetchLocation, incarnation = at.topic): Promise<Fetched> {
+  return fromLeader(cluster, at, (connection) => fetchFromNode(connection, at, incarnation))
 }
 
 /** Runs `ask` on a connection to the partition's cached leader. A transient failure refreshes the metadata. */
 export async function fromLeader<T>(
   cluster: Cluster,
-  { topic, partition }: LogPlace,
+  { topic, partition }: FetchLocation,
   ask: (connection: BrokerConnection) => Promise<T>,
 ): Promise<T> {
   if (cluster.leaderOf(topic, partition) === undefined) await cluster.refresh([topic])
@@ -52,15 +52,19 @@ export async function fromLeader<T>(
 }
 
 /** Like `fetchRaw`, but fetches from the given node whether or not it is the leader. */
-export async function fetchOn(connection: BrokerConnection, at: LogPlace, incarnation = at.topic): Promise<Fetched> {
+export async function fetchFromNode(
+  connection: BrokerConnection,
+  at: FetchLocation,
+  incarnation = at.topic,
+): Promise<Fetched> {
   const { bytes, ...ends } = await fetchBytes(connection, at)
-  return { ...ends, ...seenIn(bytes, incarnation, at.partition, at.offset) }
+  return { ...ends, ...parseFetchedBytes(bytes, incarnation, at.partition, at.offset) }
 }
 
 /** Fetches raw batch bytes. The last batch may be truncated. */
 export async function fetchBytes(
   connection: BrokerConnection,
-  { topic, partition, offset }: LogPlace,
+  { topic, partition, offset }: FetchLocation,
 ): Promise<Pick<Fetched, 'logStart' | 'highWatermark'> & { readonly bytes: Uint8Array }> {
   const answer = await connection.request(
     fetch,
@@ -82,16 +86,16 @@ export async function fetchBytes(
 }
 
 /** Parses fetched bytes into the history's form: the batches, and the records from offset `from` on. */
-export function seenIn(
+export function parseFetchedBytes(
   bytes: Uint8Array,
   topic: string,
   partition: number,
   from: number,
 ): Pick<Fetched, 'records' | 'batches' | 'next'> {
   const records: SeenRecord[] = []
-  const batches: Bytes['batches'][number][] = []
+  const batches: BatchBytesRead['batches'][number][] = []
   let next = from
-  for (const batch of wholeBatches(bytes, from)) {
+  for (const batch of servedBatches(bytes, from)) {
     const { offset, last, producerId } = batch
     for (const { offset: at, key, value } of batch.records) {
       const crc = crcOf(key, value)
@@ -113,7 +117,7 @@ export interface ServedBatch {
 }
 
 /** Yields the complete batches of a fetch response, with their records from offset `from` on. */
-export function* wholeBatches(bytes: Uint8Array, from: number): Generator<ServedBatch, void> {
+export function* servedBatches(bytes: Uint8Array, from: number): Generator<ServedBatch, void> {
   for (let at = 0; ;) {
     const length = wholeBatchBytesAt(bytes, at)
     if (length === undefined) return

@@ -2,13 +2,19 @@
 
 import type { ClientEnv } from '../../client/client-env.ts'
 import type { Recorder } from '../history/recorder.ts'
-import { readWhole, readWithLibrdkafka, type TopicAt, type WholePartition, type WholeRecord } from './whole-log.ts'
+import {
+  readEntireTopic,
+  readWithLibrdkafka,
+  type TopicLocation,
+  type PartitionContents,
+  type RecordDigest,
+} from './whole-log.ts'
 
 /** Reads the topic while producers are still writing, and records the result as an ordinary consumer's poll. */
-export async function recordReading(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<void> {
+export async function recordConcurrentRead(env: ClientEnv, recorder: Recorder, where: TopicLocation): Promise<void> {
   const { topic } = where
   const begun = recorder.begin('passing-reader')
-  const whole = await readWhole(env, where)
+  const whole = await readEntireTopic(env, where)
   const records = whole.flatMap((partition, i) =>
     partition.records.map(({ offset, token: value, crc }) => ({ topic, partition: i, offset, value, crc })),
   )
@@ -17,10 +23,14 @@ export async function recordReading(env: ClientEnv, recorder: Recorder, where: T
   recorder.note('passing-reader', { kind: 'assign', positions: [] })
 }
 
-export async function recordWhole(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<WholePartition[]> {
+export async function recordFinalRead(
+  env: ClientEnv,
+  recorder: Recorder,
+  where: TopicLocation,
+): Promise<PartitionContents[]> {
   const { topic } = where
   const begun = Array.from({ length: where.partitions }, () => recorder.begin('reader'))
-  const whole = await readWhole(env, where)
+  const whole = await readEntireTopic(env, where)
   for (const [partition, { records, ...ends }] of whole.entries()) {
     const read = records.map(({ offset, token: value, crc, producerId }) => ({
       topic,
@@ -39,9 +49,9 @@ export async function recordWhole(env: ClientEnv, recorder: Recorder, where: Top
 /** Reads the topic with librdkafka up to the end offsets of `whole`, and records the result in the history. */
 export async function recordLibrdkafka(
   recorder: Recorder,
-  where: TopicAt,
-  whole: readonly WholePartition[],
-): Promise<WholeRecord[][]> {
+  where: TopicLocation,
+  whole: readonly PartitionContents[],
+): Promise<RecordDigest[][]> {
   const { topic } = where
   const process = 'librdkafka-reader'
   const positions = whole.map((_, partition) => ({ topic, partition, from: 0 }))

@@ -9,19 +9,19 @@ import { retrying } from '../../client/retrying.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { runOk } from '../processes/process.ts'
 import { crcOf, tokenOf } from '../history/tokens.ts'
-import { fetchBytes, fromLeader, wholeBatches } from './reading.ts'
+import { fetchBytes, fromLeader, servedBatches } from './reading.ts'
 import { withClusterAt } from './addresses.ts'
 import { clientProgram, systemPython } from './load-clients.ts'
 
 const READ_MS_MAX = 30_000
 
-export interface TopicAt {
+export interface TopicLocation {
   readonly bootstrap: string
   readonly topic: string
   readonly partitions: number
 }
 
-export interface WholeRecord {
+export interface RecordDigest {
   readonly offset: number
   /** The first line of the value. */
   readonly token: string
@@ -29,21 +29,21 @@ export interface WholeRecord {
   readonly digest: string
 }
 
-export interface WholePartition {
+export interface PartitionContents {
   readonly logStart: number
   readonly highWatermark: number
   /** `crc` is the checksum that producers compute with `crcOf`. */
-  readonly records: readonly (WholeRecord & { readonly crc: number; readonly producerId: number })[]
+  readonly records: readonly (RecordDigest & { readonly crc: number; readonly producerId: number })[]
 }
 
 /** Reads the whole topic, indexed by partition. Throws if a partition can't be read to its end. */
-export async function readWhole(env: ClientEnv, where: TopicAt): Promise<WholePartition[]> {
+export async function readEntireTopic(env: ClientEnv, where: TopicLocation): Promise<PartitionContents[]> {
   const { topic } = where
   return withClusterAt(env, where.bootstrap, async (cluster) => {
     const partitions = Array.from({ length: where.partitions }, (_, partition) => partition)
     const wanted = partitions.map((partition) => ({ topic, partition, at: 'end' as const }))
     const ends = await findOffsets(cluster, wanted, READ_MS_MAX)
-    const whole: WholePartition[] = []
+    const whole: PartitionContents[] = []
     for (const partition of partitions) {
       const end = ends.find((found) => found.partition === partition)?.offset ?? 0
       whole.push(await readPartition(cluster, topic, partition, end))
@@ -52,8 +52,13 @@ export async function readWhole(env: ClientEnv, where: TopicAt): Promise<WholePa
   })
 }
 
-async function readPartition(cluster: Cluster, topic: string, partition: number, end: number): Promise<WholePartition> {
-  const records: WholePartition['records'][number][] = []
+async function readPartition(
+  cluster: Cluster,
+  topic: string,
+  partition: number,
+  end: number,
+): Promise<PartitionContents> {
+  const records: PartitionContents['records'][number][] = []
   let [logStart, highWatermark] = [0, 0]
   for (let offset = 0; offset < end;) {
     const at = { topic, partition, offset }
@@ -71,9 +76,9 @@ async function readPartition(cluster: Cluster, topic: string, partition: number,
 }
 
 /** Appends the fetched records to `records`, and returns the offset after the last complete batch. */
-function take(bytes: Uint8Array, from: number, records: WholePartition['records'][number][]): number {
+function take(bytes: Uint8Array, from: number, records: PartitionContents['records'][number][]): number {
   let next = from
-  for (const { last, producerId, records: found } of wholeBatches(bytes, from)) {
+  for (const { last, producerId, records: found } of servedBatches(bytes, from)) {
     for (const record of found) {
       const { offset, key, value } = record
       const crc = crcOf(key, value)
@@ -101,12 +106,12 @@ function part(bytes: Uint8Array | null, before: number): number {
 
 /** Reads each partition with librdkafka up to its offset in `ends`. Throws if that fails. */
 export async function readWithLibrdkafka(
-  { bootstrap, topic }: TopicAt,
+  { bootstrap, topic }: TopicLocation,
   ends: readonly number[],
-): Promise<WholeRecord[][]> {
+): Promise<RecordDigest[][]> {
   const args = [clientProgram('reader.py'), bootstrap, topic, ...ends.map(String)]
   const { stdout } = await runOk(systemPython, args, { timeoutMs: 90_000 })
-  const partitions: WholeRecord[][] = ends.map(() => [])
+  const partitions: RecordDigest[][] = ends.map(() => [])
   for (const line of stdout.toString().split('\n')) {
     if (line === '') continue
     const [partition, offset, timestamp, crc, token = ''] = line.split(' ')

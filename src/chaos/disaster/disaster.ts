@@ -8,58 +8,58 @@ import { ClientError } from '../../client/client-error.ts'
 import type { Env } from '../../env/env.ts'
 import { DirectoryStore } from '../../objects/directory-store.ts'
 import { withClusterAt } from '../clients/addresses.ts'
-import type { Driver } from '../clients/driver.ts'
+import type { LoadDriver } from '../clients/driver.ts'
 import { nowMs } from '../clients/load.ts'
 import { fetchRaw } from '../clients/reading.ts'
 import type { Recorder } from '../history/recorder.ts'
-import type { Break } from '../journal.ts'
-import type { Opening } from '../opening.ts'
+import type { InjectedFault } from '../journal.ts'
+import type { RunResources } from '../opening.ts'
 import type { ChaosOptions } from '../options.ts'
 import { CommandProcess } from '../processes/command-process.ts'
-import { over } from '../processes/over.ts'
-import { PORTS } from '../processes/nodes.ts'
-import { NotRecovered, type Stage, type StageParts } from '../stage.ts'
+import { waitUntilSettled } from '../processes/over.ts'
+import { PORTS_PER_CLUSTER } from '../processes/nodes.ts'
+import { NotRecovered, type ScenarioStage, type ScenarioStageParts } from '../stage.ts'
 import { kafkaAddresses } from '../subject.ts'
 import type { LossFacts } from './forgone.ts'
-import { storeOf } from './store.ts'
+import { objectStoreDirectory } from './store.ts'
 import { realTime } from '../processes/process.ts'
 import { Deadline } from '../../env/retry.ts'
 import { GroupReader } from './group-reader.ts'
 
 /** One cluster loss and its recovery. Times are Unix times in milliseconds. */
-export interface Loss extends LossFacts {
+export interface ClusterLoss extends LossFacts {
   /** The fault entry of the first destroyed node. */
-  readonly fault: Break
+  readonly fault: InjectedFault
   readonly struckMs: number
   /** Undefined if the run did not get that far. */
   firstReadMs: number | undefined
   restoredMs: number | undefined
   /** The load driver that writes to the replacement cluster. */
-  nextDriver: Driver | undefined
+  nextDriver: LoadDriver | undefined
 }
 
 export interface DisasterOptions {
   readonly env: Env
   readonly recorder: Recorder
   readonly options: ChaosOptions
-  readonly opening: Opening
-  readonly parts: StageParts
+  readonly opening: RunResources
+  readonly parts: ScenarioStageParts
   /** Called after the move to the replacement cluster, so that continuous readers restart. */
   readonly moved: () => Promise<void>
 }
 
 /** The backup must contain everything that was acknowledged longer ago than this. */
-export const BEHIND_MS_MAX = 10_000
+export const BACKUP_LAG_MS_MAX = 10_000
 
 const SIZES = [1, 3, 5]
 const COPY_MS_MAX = 60_000
 const RESTORE_MS_MAX = 120_000
 /** The time that a client gets to report the responses it had already received when its cluster was destroyed. */
-const LAST_WORDS_MS = 200
-const LOOK_MS = 20
+const DRAIN_MS = 200
+const POLL_MS = 20
 
 export class Disaster {
-  readonly losses: Loss[] = []
+  readonly losses: ClusterLoss[] = []
   readonly #options: DisasterOptions
   #backup: CommandProcess | undefined
   #restore: CommandProcess | undefined
@@ -71,7 +71,7 @@ export class Disaster {
   }
 
   get #store(): string {
-    return storeOf(this.#options.options)
+    return objectStoreDirectory(this.#options.options)
   }
 
   /** The backup name, which differs for each cluster. */
@@ -80,7 +80,7 @@ export class Disaster {
   }
 
   /** True from the loss of a cluster until its restore is complete. */
-  get isOpen(): boolean {
+  get isUnrestored(): boolean {
     const last = this.losses.at(-1)
     return last !== undefined && last.restoredMs === undefined
   }
@@ -95,12 +95,12 @@ export class Disaster {
     while ((await this.#upToMs()) === undefined) {
       await checkRunning(backup)
       if (deadline.isExpired) throw new Error('the first backup is not complete after a minute')
-      await parts.stopping.sleep(LOOK_MS * 10)
+      await parts.stopping.sleep(POLL_MS * 10)
     }
   }
 
   /** Destroys all nodes and their disks, and kills the backup process. Returns how many milliseconds the backup is behind. */
-  async strike(stage: Stage): Promise<number> {
+  async destroyCluster(stage: ScenarioStage): Promise<number> {
     const { parts } = this.#options
     const { driver, journal } = parts
     const backup = this.#backup
@@ -112,25 +112,25 @@ export class Disaster {
     const upToMs = await this.#upToMs()
     if (fault === undefined || upToMs === undefined) throw new Error('there is nothing to restore')
     const { commits } = this.#reader
-    const committedUpToMs = Math.min(upToMs, fault.fromMs - BEHIND_MS_MAX)
+    const committedUpToMs = Math.min(upToMs, fault.fromMs - BACKUP_LAG_MS_MAX)
     const open = { firstReadMs: undefined, restoredMs: undefined, nextDriver: undefined }
     const had = { upToMs, committedUpToMs, driver, commits }
     this.losses.push({ fault, struckMs: fault.fromMs, ...had, ...open })
     parts.load = undefined
-    await parts.stopping.sleep(LAST_WORDS_MS)
+    await parts.stopping.sleep(DRAIN_MS)
     await driver.close()
     this.#reader.abandon()
     return fault.fromMs - upToMs
   }
 
   /** Starts a cluster of a different size, restores the backup into it and resumes the load there. */
-  async restore(stage: Stage): Promise<void> {
+  async restore(stage: ScenarioStage): Promise<void> {
     const { parts, opening, options } = this.#options
     const loss = this.losses.at(-1)
     if (loss === undefined) throw new Error('nothing was lost')
     const name = `cluster-${this.losses.length}`
     const sizes = SIZES.filter((size) => size !== stage.ids.length)
-    const portBase = options.portBase + (this.losses.length % 2) * (PORTS / 2)
+    const portBase = options.portBase + (this.losses.length % 2) * (PORTS_PER_CLUSTER / 2)
     const place = { nodes: parts.chance.pick(sizes), firstId: Math.max(...stage.ids) + 1, portBase }
     Object.assign(parts, await opening.openAnother(place))
     const restore = this.#run('restore', [], name)
@@ -139,13 +139,13 @@ export class Disaster {
     for (const one of parts.journal.open) one.toMs = loss.restoredMs
     this.#reader = this.#readAsGroup()
     await this.#options.moved()
-    await stage.whole()
+    await stage.waitForFullIsr()
   }
 
   /** Waits for the restore to complete. */
-  async #end(loss: Loss, restore: CommandProcess): Promise<void> {
+  async #end(loss: ClusterLoss, restore: CommandProcess): Promise<void> {
     const { stopping } = this.#options.parts
-    const timer = setTimeout(() => void over(restore.kill()), RESTORE_MS_MAX)
+    const timer = setTimeout(() => void waitUntilSettled(restore.kill()), RESTORE_MS_MAX)
     try {
       const why = await stopping.before(restore.failure())
       if (why !== undefined) throw new NotRecovered(`chronik restore ${why}`)
@@ -156,12 +156,12 @@ export class Disaster {
   }
 
   /** Starts reading and resumes the load as soon as all partitions have a leader. */
-  async #follow(loss: Loss, restore: CommandProcess): Promise<void> {
+  async #follow(loss: ClusterLoss, restore: CommandProcess): Promise<void> {
     const { parts, opening, recorder } = this.#options
     const isThere = (): boolean => parts.partitions.every((which) => parts.monitor.leader(which) > 0)
     while (!isThere()) {
       if (restore.hasFailed) return
-      await parts.stopping.sleep(LOOK_MS)
+      await parts.stopping.sleep(POLL_MS)
     }
     const first = this.#firstRead(restore)
     const driver = await opening.openDriver(parts.subject, recorder)
@@ -185,7 +185,7 @@ export class Disaster {
             if (!(error instanceof ClientError)) throw error
           }
         }
-        await parts.stopping.sleep(LOOK_MS)
+        await parts.stopping.sleep(POLL_MS)
       }
       return undefined
     })
@@ -216,7 +216,7 @@ export class Disaster {
   async close(): Promise<void> {
     await this.#backup?.kill()
     await this.#restore?.kill()
-    if (this.isOpen) this.#reader.abandon()
+    if (this.isUnrestored) this.#reader.abandon()
     else await this.#reader.close()
   }
 }

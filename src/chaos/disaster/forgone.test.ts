@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Delivery } from '../clients/driver.ts'
-import type { WholePartition } from '../clients/whole-log.ts'
+import type { PartitionContents } from '../clients/whole-log.ts'
 import { checkHistory } from '../history/check.ts'
 import { Recorder } from '../history/recorder.ts'
-import { owedAfter } from './forgone.ts'
+import { adjustForLosses } from './forgone.ts'
 
 const TOPIC = { topic: 'orders', partition: 0 }
 const GROUP = 'readers'
@@ -55,12 +55,12 @@ function judged({ isSilent = false, restored, upToMs, commits, committed }: Told
     ...restored.map((n) => ({ offset: n, token: `old/${n}` })),
     ...[0, 1].map((n) => ({ offset: next + n, token: `new/${n}` })),
   ].map((record) => ({ ...record, digest: '', crc: 0, producerId: -1 }))
-  const whole: WholePartition = { logStart: 0, highWatermark: next + 2, records: there }
+  const whole: PartitionContents = { logStart: 0, highWatermark: next + 2, records: there }
   const records = there.map(({ offset, token }) => ({ ...TOPIC, offset, value: token }))
   recorder.note('reader', { kind: 'final', ...TOPIC, logStart: 0, highWatermark: next + 2, records })
   const loss = { upToMs, committedUpToMs: upToMs, driver: { name: 'old', deliveries } }
   const losses = [{ ...loss, commits: acknowledged }]
-  const owed = owedAfter(losses, recorder.history(), [whole])
+  const owed = adjustForLosses(losses, recorder.history(), [whole])
   const found = [...owed.anomalies, ...checkHistory(owed.history)]
   return [owed.forgone.size, ...new Set(found.map(({ name }) => name))]
 }

@@ -2,10 +2,10 @@
 // beyond the backup's end in each partition are removed from the history, unless they were acknowledged before that point. The rest
 // of the history is checked as if there had been no disaster.
 
-import type { Driver } from '../clients/driver.ts'
-import type { WholePartition } from '../clients/whole-log.ts'
+import type { LoadDriver } from '../clients/driver.ts'
+import type { PartitionContents } from '../clients/whole-log.ts'
 import type { Anomaly } from '../history/anomaly.ts'
-import { type History, type HistoryOperation, nameOf, type SeenRecord } from '../history/history.ts'
+import { type History, type HistoryOperation, historyPartitionName, type SeenRecord } from '../history/history.ts'
 import type { AcknowledgedCommit } from './group-reader.ts'
 
 export interface LossFacts {
@@ -13,11 +13,11 @@ export interface LossFacts {
   readonly upToMs: number
   /** The recovery point of committed offsets. They are backed up less often, because re-reading some records loses nothing. */
   readonly committedUpToMs: number
-  readonly driver: Pick<Driver, 'name' | 'deliveries'>
+  readonly driver: Pick<LoadDriver, 'name' | 'deliveries'>
   readonly commits: readonly AcknowledgedCommit[]
 }
 
-export interface Owed {
+export interface LossAdjustedHistory {
   /** The history to check, adjusted for the permitted losses. */
   readonly history: History
   /** The values that were acknowledged and then acceptably lost. */
@@ -26,9 +26,13 @@ export interface Owed {
 }
 
 /** Adjusts `history` for what the disasters were allowed to lose. `whole` is the final log, indexed by partition. */
-export function owedAfter(losses: readonly LossFacts[], history: History, whole: readonly WholePartition[]): Owed {
+export function adjustForLosses(
+  losses: readonly LossFacts[],
+  history: History,
+  whole: readonly PartitionContents[],
+): LossAdjustedHistory {
   const values = new Set(whole.flatMap(({ records }) => records.map(({ token }) => token)))
-  return losses.reduce<Owed>(
+  return losses.reduce<LossAdjustedHistory>(
     (owed, loss, i) => {
       const senders = new Set(losses.slice(0, i + 1).map(({ driver }) => driver.name))
       // Committed offsets are fetched once per cluster, before anything is committed there.
@@ -45,7 +49,7 @@ export function owedAfter(losses: readonly LossFacts[], history: History, whole:
 }
 
 /** For each partition, the offset after the last record that came from the lost cluster. */
-function endsOf(senders: ReadonlySet<string>, whole: readonly WholePartition[]): number[] {
+function endsOf(senders: ReadonlySet<string>, whole: readonly PartitionContents[]): number[] {
   return whole.map(({ records }) => {
     const last = records.findLast(({ token }) => senders.has(token.split('/')[0] ?? ''))
     return last === undefined ? 0 : last.offset + 1
@@ -61,7 +65,7 @@ interface NextCluster {
   readonly asked: HistoryOperation | undefined
 }
 
-function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: NextCluster): Owed {
+function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: NextCluster): LossAdjustedHistory {
   const { driver, upToMs } = loss
   const beyond = driver.deliveries.filter(({ n, partition, offset, outcome, settledMs = Infinity }) => {
     if (outcome !== 'ok') return true
@@ -112,7 +116,7 @@ function aheadOf(
   group: string,
   position: { readonly topic: string; readonly partition: number; readonly offset: number },
 ): Anomaly {
-  const where = `${group} on ${nameOf(position)}`
+  const where = `${group} on ${historyPartitionName(position)}`
   const text = `the committed offset ${position.offset} was restored beyond the log end offset, so the group will skip new records`
   return { name: 'group-skip', where, text }
 }

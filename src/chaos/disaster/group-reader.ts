@@ -9,7 +9,7 @@ import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/consumer/
 import type { RetryLimits } from '../../client/retrying.ts'
 import { addressesOf } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'
-import type { TopicAt } from '../clients/whole-log.ts'
+import type { TopicLocation } from '../clients/whole-log.ts'
 import type { Recorder } from '../history/recorder.ts'
 import { crcOf, tokenOf } from '../history/tokens.ts'
 import { sleep } from '../processes/process.ts'
@@ -46,7 +46,7 @@ export class GroupReader {
   readonly #reading: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, recorder: Recorder, where: TopicAt) {
+  constructor(env: ClientEnv, recorder: Recorder, where: TopicLocation) {
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(where.bootstrap), clientId: GROUP })
     this.#consumer = new Consumer(this.#cluster)
     this.#coordinator = new CountingCoordinator(this.#cluster, GROUP)
@@ -55,7 +55,7 @@ export class GroupReader {
     this.#reading.catch(() => undefined) // `close()` reports the error
   }
 
-  async #read({ topic, partitions }: TopicAt): Promise<void> {
+  async #read({ topic, partitions }: TopicLocation): Promise<void> {
     const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
     const committed = await this.#committed(all)
     this.#consumer.assign(all.map((one, i) => ({ ...one, from: { offset: Math.max(0, committed[i] ?? 0) } })))

@@ -1,11 +1,11 @@
 // Report figures for disasters: how much time the backup was missing, and how long recovery took.
 
-import type { Break } from '../journal.ts'
+import type { InjectedFault } from '../journal.ts'
 import type { Failover, FailoverKind } from '../report-data.ts'
-import type { Loss } from './disaster.ts'
+import type { ClusterLoss } from './disaster.ts'
 
 /** `breaks` must be in the order of the report's faults. */
-export function restoresOf(losses: readonly Loss[], breaks: readonly Break[]): Failover[] {
+export function restoreTimings(losses: readonly ClusterLoss[], breaks: readonly InjectedFault[]): Failover[] {
   return losses.flatMap((loss) => {
     const { struckMs, upToMs, firstReadMs, restoredMs } = loss
     const first = loss.nextDriver?.deliveries

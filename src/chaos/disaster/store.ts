@@ -12,13 +12,13 @@ import type { ChaosOptions } from '../options.ts'
 const SEGMENT_MS = 1_500
 const LOCAL_BYTES = 65_536
 
-export function storeOf({ directory }: Pick<ChaosOptions, 'directory'>): string {
+export function objectStoreDirectory({ directory }: Pick<ChaosOptions, 'directory'>): string {
   return path.join(directory, 'store')
 }
 
 /** Creates the store's directory and returns the node flags that select it. */
 export function storeSettings(options: Pick<ChaosOptions, 'directory'>): string[] {
-  const store = storeOf(options)
+  const store = objectStoreDirectory(options)
   mkdirSync(store, { recursive: true })
   return ['--set', `chronik.object.store=file://${store}`]
 }

@@ -1,11 +1,11 @@
 // Checks for the remaining anomalies: a group that commits past unread records, a high watermark that moves back, batch bytes that
 // change, a deleted topic that reappears, and a producer id that is assigned twice.
 
-import { describe, type Anomaly } from './anomaly.ts'
-import type { Facts } from './facts.ts'
-import { nameOf, type Bytes, type History } from './history.ts'
+import { describeHistoryOperation, type Anomaly } from './anomaly.ts'
+import type { HistoryFacts } from './facts.ts'
+import { historyPartitionName, type BatchBytesRead, type History } from './history.ts'
 
-export function checkCluster(facts: Facts): Anomaly[] {
+export function checkCluster(facts: HistoryFacts): Anomaly[] {
   const { history } = facts
   return [
     ...groupSkips(facts),
@@ -17,7 +17,7 @@ export function checkCluster(facts: Facts): Anomaly[] {
 }
 
 /** Every record below a committed offset must have reached some member before the commit. Groups start at the log start offset. */
-function groupSkips(facts: Facts): Anomaly[] {
+function groupSkips(facts: HistoryFacts): Anomaly[] {
   const found: Anomaly[] = []
   const seen = new Map<string, Set<number>>()
   const checkedTo = new Map<string, number>()
@@ -27,18 +27,18 @@ function groupSkips(facts: Facts): Anomaly[] {
   for (const op of steps) {
     if (op.kind === 'poll') {
       if (op.group === undefined) continue
-      for (const record of op.records) setOf(seen, `${op.group} ${nameOf(record)}`).add(record.offset)
+      for (const record of op.records) setOf(seen, `${op.group} ${historyPartitionName(record)}`).add(record.offset)
       continue
     }
     for (const position of op.positions) {
-      const partition = facts.partitions.get(nameOf(position))
+      const partition = facts.partitions.get(historyPartitionName(position))
       if (partition === undefined || op.outcome === 'fail') continue
       const key = `${op.group} ${partition.name}`
       const given = setOf(seen, key)
       const from = Math.max(checkedTo.get(key) ?? 0, partition.mayBeTrimmedBelow(op.completed))
       for (let offset = partition.knownWithin(from, position.offset); offset !== undefined;) {
         if (!given.has(offset)) {
-          const text = `${describe(op)} committed ${position.offset}, but no member received offset ${offset}`
+          const text = `${describeHistoryOperation(op)} committed ${position.offset}, but no member received offset ${offset}`
           found.push({ name: 'group-skip', where: `${op.group} on ${partition.name}`, text })
           break
         }
@@ -61,7 +61,7 @@ function setOf(sets: Map<string, Set<number>>, key: string): Set<number> {
   return set
 }
 
-function highWatermarks(facts: Facts): Anomaly[] {
+function highWatermarks(facts: HistoryFacts): Anomaly[] {
   const found: Anomaly[] = []
   for (const partition of facts.partitions.values()) {
     const told = [...partition.ends, ...(partition.final === undefined ? [] : [partition.final])]
@@ -79,8 +79,8 @@ function highWatermarks(facts: Facts): Anomaly[] {
         at = inOrder[next]
       }
       if (floor === undefined || op.highWatermark >= floor.end) continue
-      const had = `${describe(floor.op)} had already reached offset ${floor.end}`
-      const text = `${describe(op)} received the high watermark ${op.highWatermark}; ${had}`
+      const had = `${describeHistoryOperation(floor.op)} had already reached offset ${floor.end}`
+      const text = `${describeHistoryOperation(op)} received the high watermark ${op.highWatermark}; ${had}`
       found.push({ name: 'high-watermark-back', where: partition.name, text })
     }
   }
@@ -89,17 +89,17 @@ function highWatermarks(facts: Facts): Anomaly[] {
 
 function changedBytes(history: History): Anomaly[] {
   const found: Anomaly[] = []
-  const known = new Map<string, { op: Bytes; last: number; crc: number }>()
+  const known = new Map<string, { op: BatchBytesRead; last: number; crc: number }>()
   for (const op of history) {
     if (op.kind !== 'bytes') continue
     for (const { offset, last, crc } of op.batches) {
-      const key = `${nameOf(op)} ${offset}`
+      const key = `${historyPartitionName(op)} ${offset}`
       const before = known.get(key)
       if (before === undefined) known.set(key, { op, last, crc })
       else if (before.last !== last || before.crc !== crc) {
-        const when = `${describe(before.op)}, then ${describe(op)}`
+        const when = `${describeHistoryOperation(before.op)}, then ${describeHistoryOperation(op)}`
         const text = `the batch at offset ${offset} differs from the one that was served before (${when})`
-        found.push({ name: 'changed-bytes', where: nameOf(op), text })
+        found.push({ name: 'changed-bytes', where: historyPartitionName(op), text })
       }
     }
   }
@@ -113,7 +113,7 @@ function resurrectedTopics(history: History): Anomaly[] {
     if (op.kind !== 'list' || op.stale === true) continue
     for (const gone of deletes) {
       if (gone.completed >= op.invoked || !op.topics.includes(gone.topic)) continue
-      const text = `the topic was deleted (${describe(gone)}), but ${describe(op)} lists it`
+      const text = `the topic was deleted (${describeHistoryOperation(gone)}), but ${describeHistoryOperation(op)} lists it`
       found.push({ name: 'topic-resurrected', where: gone.topic, text })
     }
   }
@@ -121,7 +121,7 @@ function resurrectedTopics(history: History): Anomaly[] {
 }
 
 /** Finds producer ids that were assigned twice, or that appear in the batches of two producers. */
-function reusedIdentities(facts: Facts): Anomaly[] {
+function reusedIdentities(facts: HistoryFacts): Anomaly[] {
   const found: Anomaly[] = []
   const owners = new Map<number, string>()
   const note = (producerId: number, owner: string): void => {
@@ -133,7 +133,7 @@ function reusedIdentities(facts: Facts): Anomaly[] {
     }
   }
   for (const op of facts.history) {
-    if (op.kind === 'identity') note(op.producerId, `${op.process} (${describe(op)}, #${op.invoked})`)
+    if (op.kind === 'identity') note(op.producerId, `${op.process} (${describeHistoryOperation(op)}, #${op.invoked})`)
   }
   for (const partition of facts.partitions.values()) {
     for (const { value, producerId = -1 } of partition.final?.records ?? []) {

@@ -1,10 +1,10 @@
 // Checks read order: a consumer must receive every record of a partition from its position on, once and in order.
 
-import { describe, type Anomaly } from './anomaly.ts'
-import type { Facts, PartitionFacts } from './facts.ts'
-import { nameOf, type Assign, type Final, type Poll, type SeenRecord } from './history.ts'
+import { describeHistoryOperation, type Anomaly } from './anomaly.ts'
+import type { HistoryFacts, PartitionFacts } from './facts.ts'
+import { historyPartitionName, type Assign, type FinalRead, type Poll, type SeenRecord } from './history.ts'
 
-export function checkPolls(facts: Facts): Anomaly[] {
+export function checkPolls(facts: HistoryFacts): Anomaly[] {
   const found: Anomaly[] = []
   const byProcess = Map.groupBy(
     facts.history.filter((op) => op.kind === 'poll' || op.kind === 'assign'),
@@ -23,7 +23,7 @@ interface Place {
   readonly poll: Poll | Assign
 }
 
-function checkProcess(facts: Facts, ops: readonly (Poll | Assign)[]): Anomaly[] {
+function checkProcess(facts: HistoryFacts, ops: readonly (Poll | Assign)[]): Anomaly[] {
   const found: Anomaly[] = []
   let places = new Map<string, Place>()
   for (const op of ops.toSorted((a, b) => a.invoked - b.invoked)) {
@@ -31,11 +31,11 @@ function checkProcess(facts: Facts, ops: readonly (Poll | Assign)[]): Anomaly[] 
       places = new Map()
       for (const position of op.positions) {
         if (position.from === undefined) continue
-        places.set(nameOf(position), { next: position.from, poll: op })
+        places.set(historyPartitionName(position), { next: position.from, poll: op })
       }
       continue
     }
-    for (const [where, records] of Map.groupBy(op.records, nameOf)) {
+    for (const [where, records] of Map.groupBy(op.records, historyPartitionName)) {
       const partition = facts.partitions.get(where)
       const [first, last] = [records[0], records.at(-1)]
       if (partition === undefined || first === undefined || last === undefined) continue
@@ -49,19 +49,19 @@ function checkProcess(facts: Facts, ops: readonly (Poll | Assign)[]): Anomaly[] 
   return found
 }
 
-function inside(partition: PartitionFacts, op: Poll | Final, records: readonly SeenRecord[]): Anomaly[] {
+function inside(partition: PartitionFacts, op: Poll | FinalRead, records: readonly SeenRecord[]): Anomaly[] {
   const found: Anomaly[] = []
   const where = partition.name
   const trimmed = partition.mayBeTrimmedBelow(op.completed)
   for (let i = 1; i < records.length; i++) {
     const [before, offset] = [records[i - 1]?.offset ?? -1, records[i]?.offset ?? -1]
     if (offset <= before) {
-      const text = `${describe(op)} got offset ${before}, then ${offset}`
+      const text = `${describeHistoryOperation(op)} got offset ${before}, then ${offset}`
       found.push({ name: 'int-nonmonotonic-poll', where, text })
     }
     const skipped = partition.knownWithin(Math.max(before + 1, trimmed), offset)
     if (skipped === undefined) continue
-    const text = `${describe(op)} got offset ${before}, then ${offset}, skipping the written offset ${skipped}`
+    const text = `${describeHistoryOperation(op)} got offset ${before}, then ${offset}, skipping the written offset ${skipped}`
     found.push({ name: 'int-poll-skip', where, text })
   }
   found.push(...untrimmed(partition, op, records))
@@ -71,29 +71,29 @@ function inside(partition: PartitionFacts, op: Poll | Final, records: readonly S
 function across(partition: PartitionFacts, op: Poll, first: number, place: Place): Anomaly[] {
   const where = partition.name
   if (first < place.next) {
-    const text = `${describe(op)} got offset ${first} although after the ${describe(place.poll)} its position was ${place.next}`
+    const text = `${describeHistoryOperation(op)} got offset ${first} although after the ${describeHistoryOperation(place.poll)} its position was ${place.next}`
     return [{ name: 'nonmonotonic-poll', where, text }]
   }
   const from = Math.max(place.next, partition.mayBeTrimmedBelow(op.completed))
   const skipped = partition.knownWithin(from, first)
   if (skipped === undefined) return []
-  const stood = `after the ${describe(place.poll)} its position was ${place.next}`
-  const text = `${describe(op)} got offset ${first}, skipping the written offset ${skipped}; ${stood}`
+  const stood = `after the ${describeHistoryOperation(place.poll)} its position was ${place.next}`
+  const text = `${describeHistoryOperation(op)} got offset ${first}, skipping the written offset ${skipped}; ${stood}`
   return [{ name: 'poll-skip', where, text }]
 }
 
 /** Finds deleted records in the final read. Polls are exempt, because they may return records fetched before the deletion. */
-function untrimmed(partition: PartitionFacts, op: Poll | Final, records: readonly SeenRecord[]): Anomaly[] {
+function untrimmed(partition: PartitionFacts, op: Poll | FinalRead, records: readonly SeenRecord[]): Anomaly[] {
   if (op.kind === 'poll') return []
   const gone = partition.mustBeTrimmedBelow(op.invoked)
   const back = records.find(({ offset }) => offset < gone)
   if (back === undefined) return []
-  const text = `records below ${gone} were deleted, but ${back.value} was read at ${back.offset} (${describe(op)})`
+  const text = `records below ${gone} were deleted, but ${back.value} was read at ${back.offset} (${describeHistoryOperation(op)})`
   return [{ name: 'untrimmed', where: partition.name, text }]
 }
 
-function checkFinal(facts: Facts, op: Final): Anomaly[] {
-  const partition = facts.partitions.get(nameOf(op))
+function checkFinal(facts: HistoryFacts, op: FinalRead): Anomaly[] {
+  const partition = facts.partitions.get(historyPartitionName(op))
   if (partition === undefined) return []
   const where = partition.name
   const found = inside(partition, op, op.records)

@@ -2,7 +2,7 @@
 // and that no later acknowledged write had definitely replaced.
 
 import type { Anomaly } from './anomaly.ts'
-import { type Commit, type History, type CallOutcome, nameOf } from './history.ts'
+import { type Commit, type History, type CallOutcome, historyPartitionName } from './history.ts'
 
 interface Write {
   readonly value: string
@@ -37,7 +37,7 @@ function checkCommits(history: History): Anomaly[] {
   for (const op of history) {
     if (op.kind === 'commit') {
       for (const position of op.positions) {
-        const name = `${op.group} on ${nameOf(position)}`
+        const name = `${op.group} on ${historyPartitionName(position)}`
         addWrite(register(registers, name), op, String(position.offset))
       }
     } else if (op.kind === 'committed') {
@@ -45,7 +45,7 @@ function checkCommits(history: History): Anomaly[] {
         const { invoked, completed } = op
         const who = op.process
         const value = String(position.offset)
-        const name = `${op.group} on ${nameOf(position)}`
+        const name = `${op.group} on ${historyPartitionName(position)}`
         register(registers, name).reads.push({ value, invoked, completed, who })
       }
     }

@@ -1,7 +1,7 @@
 // Checks write order: records that one process sent to one partition must appear in the log in the order they were sent.
 
-import { describe, type Anomaly } from './anomaly.ts'
-import { nameOf, type History, type Produce } from './history.ts'
+import { describeHistoryOperation, type Anomaly } from './anomaly.ts'
+import { historyPartitionName, type History, type Produce } from './history.ts'
 
 export function checkSends(history: History): Anomaly[] {
   const produces = history.filter((op) => op.kind === 'produce')
@@ -20,7 +20,7 @@ function offsets(op: Produce): Map<string, number[]> {
   const byPartition = new Map<string, number[]>()
   for (const record of op.records) {
     if (record.outcome !== 'ok' || record.offset < 0) continue
-    const name = nameOf(record)
+    const name = historyPartitionName(record)
     const list = byPartition.get(name)
     if (list === undefined) byPartition.set(name, [record.offset])
     else list.push(record.offset)
@@ -33,7 +33,7 @@ function insideOne(op: Produce): Anomaly[] {
   for (const [where, list] of offsets(op)) {
     const at = list.findIndex((offset, i) => i > 0 && offset <= (list[i - 1] ?? -1))
     if (at < 0) continue
-    const text = `${describe(op)} sent records in order, but they are at offsets ${list[at - 1]}, then ${list[at]}`
+    const text = `${describeHistoryOperation(op)} sent records in order, but they are at offsets ${list[at - 1]}, then ${list[at]}`
     found.push({ name: 'int-nonmonotonic-send', where, text })
   }
   return found
@@ -52,7 +52,7 @@ function between(ops: readonly Produce[]): Anomaly[] {
       const before = earlier.get(where) ?? []
       const clash = before.find((e) => e.last >= extent.first && (op.ordered || e.op.completed < op.invoked))
       if (clash !== undefined) {
-        const text = `${describe(clash.op)} went to offset ${clash.last}, the later ${describe(op)} to ${extent.first}`
+        const text = `${describeHistoryOperation(clash.op)} went to offset ${clash.last}, the later ${describeHistoryOperation(op)} to ${extent.first}`
         found.push({ name: 'nonmonotonic-send', where, text })
       }
       earlier.set(where, kept(before, { op, last: extent.last }))

@@ -8,7 +8,7 @@ import type { Anomaly, AnomalyName } from './anomaly.ts'
 import { checkHistory } from './check.ts'
 import type { HistoryOperation } from './history.ts'
 import { Model } from './testing/model.ts'
-import { plants, type Plant } from './testing/plant.ts'
+import { anomalyInjectors, type AnomalyInjector } from './testing/plant.ts'
 
 const SEEDS = 300
 const names = (anomalies: readonly Anomaly[]): AnomalyName[] => anomalies.map(({ name }) => name)
@@ -19,7 +19,7 @@ test('correct histories are clean', () => {
   }
 })
 
-for (const [name, plant] of Object.entries(plants) as [AnomalyName, Plant][]) {
+for (const [name, plant] of Object.entries(anomalyInjectors) as [AnomalyName, AnomalyInjector][]) {
   test(`finds ${name} wherever it is planted`, () => {
     let planted = 0
     for (let seed = 0; seed < SEEDS / 3; seed++) {

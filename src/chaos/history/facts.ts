@@ -3,24 +3,24 @@
 import { partitionPoint } from '../../base/binary-search.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import {
-  type End,
-  type Final,
+  type HighWatermarkRead,
+  type FinalRead,
   type History,
   type Poll,
   type Produce,
   type SeenRecord,
   type SentRecord,
   type Trim,
-  nameOf,
+  historyPartitionName,
 } from './history.ts'
 
-export interface Sent {
+export interface ProducedEntry {
   readonly op: Produce
   readonly record: SentRecord
 }
 
-export interface Read {
-  readonly op: Poll | Final
+export interface ReadEntry {
+  readonly op: Poll | FinalRead
   readonly record: SeenRecord
 }
 
@@ -29,11 +29,11 @@ export class PartitionFacts {
   readonly topic: string
   readonly partition: number
   /** The produced records, keyed by value. */
-  readonly sent = new Map<string, Sent>()
-  readonly reads: Read[] = []
+  readonly sent = new Map<string, ProducedEntry>()
+  readonly reads: ReadEntry[] = []
   readonly trims: Trim[] = []
-  readonly ends: End[] = []
-  final: Final | undefined
+  readonly ends: HighWatermarkRead[] = []
+  final: FinalRead | undefined
   /** True if the topic was or may have been deleted, so its records may be missing. */
   deleted = false
   /** The moment from which retention may delete records. */
@@ -43,7 +43,7 @@ export class PartitionFacts {
   constructor({ topic, partition }: TopicPartition) {
     this.topic = topic
     this.partition = partition
-    this.name = nameOf({ topic, partition })
+    this.name = historyPartitionName({ topic, partition })
   }
 
   /** The sorted offsets that are known to hold a record, because a record was acknowledged or read there. */
@@ -100,17 +100,17 @@ export class PartitionFacts {
   }
 }
 
-export interface Facts {
+export interface HistoryFacts {
   readonly history: History
   readonly partitions: ReadonlyMap<string, PartitionFacts>
   /** True if the history has a final read. In that case every partition that was not deleted must have one. */
   readonly hasFinals: boolean
 }
 
-export function gatherFacts(history: History): Facts {
+export function gatherFacts(history: History): HistoryFacts {
   const partitions = new Map<string, PartitionFacts>()
   const of = (name: TopicPartition): PartitionFacts => {
-    const key = nameOf(name)
+    const key = historyPartitionName(name)
     let facts = partitions.get(key)
     if (facts === undefined) partitions.set(key, (facts = new PartitionFacts(name)))
     return facts

@@ -11,7 +11,7 @@ import type { TopicPartition } from '../../client/partition-offsets.ts'
 export type CallOutcome = 'ok' | 'fail' | 'indeterminate'
 
 /** An operation's interval in logical time. `invoked` and `completed` come from one counter over all events of a run. */
-export interface Span {
+export interface OperationSpan {
   readonly process: string
   readonly invoked: number
   /** Infinity if the operation never completed. */
@@ -36,7 +36,7 @@ export interface SeenRecord extends TopicPartition {
   readonly producerId?: number
 }
 
-export interface Produce extends Span {
+export interface Produce extends OperationSpan {
   readonly kind: 'produce'
   readonly acks: 'all' | 1 | 0
   /** True if a retry never writes a duplicate. */
@@ -46,7 +46,7 @@ export interface Produce extends Span {
   readonly records: readonly SentRecord[]
 }
 
-export interface Poll extends Span {
+export interface Poll extends OperationSpan {
   readonly kind: 'poll'
   /** The consumer's group, if any. A member's assignment may change between polls. */
   readonly group?: string
@@ -54,7 +54,7 @@ export interface Poll extends Span {
 }
 
 /** A consumer seeks to these positions. Its earlier reads no longer constrain its later ones. */
-export interface Assign extends Span {
+export interface Assign extends OperationSpan {
   readonly kind: 'assign'
   readonly positions: readonly (TopicPartition & {
     /** Undefined if the broker chooses the position. */
@@ -63,7 +63,7 @@ export interface Assign extends Span {
 }
 
 /** A group's committed offsets were written. */
-export interface Commit extends Span {
+export interface Commit extends OperationSpan {
   readonly kind: 'commit'
   readonly group: string
   /** True if the client may have sent the commit more than once, so an earlier attempt may still take effect later. */
@@ -73,14 +73,14 @@ export interface Commit extends Span {
 }
 
 /** A fetch of a group's committed offsets. An offset of -1 means that none is committed. */
-export interface Committed extends Span {
+export interface CommittedOffsetsRead extends OperationSpan {
   readonly kind: 'committed'
   readonly group: string
   readonly positions: readonly (TopicPartition & { readonly offset: number })[]
 }
 
 /** A DeleteRecords request for the records below `offset`. An offset of Infinity means all committed records. */
-export interface Trim extends Span, TopicPartition {
+export interface Trim extends OperationSpan, TopicPartition {
   readonly kind: 'trim'
   readonly offset: number
   readonly outcome: CallOutcome
@@ -89,20 +89,20 @@ export interface Trim extends Span, TopicPartition {
 }
 
 /** Marks the moment from which retention may delete the topic's records. */
-export interface Expiring extends Span {
+export interface RetentionEnabled extends OperationSpan {
   readonly kind: 'expiring'
   readonly topic: string
 }
 
 /** A write to a register: anything that holds one value at a time, such as a config or whether a topic exists. */
-export interface RegisterWrite extends Span {
+export interface RegisterWrite extends OperationSpan {
   readonly kind: 'write'
   readonly register: string
   readonly value: string
   readonly retried: boolean
   readonly outcome: CallOutcome
 }
-export interface RegisterRead extends Span {
+export interface RegisterRead extends OperationSpan {
   readonly kind: 'read'
   readonly register: string
   readonly value: string
@@ -111,14 +111,14 @@ export interface RegisterRead extends Span {
 }
 
 /** A topic was or may have been deleted, so its records may be missing from then on. */
-export interface DeleteTopic extends Span {
+export interface DeleteTopic extends OperationSpan {
   readonly kind: 'delete'
   readonly topic: string
   readonly outcome: CallOutcome
 }
 
 /** The result of listing the topics. */
-export interface ListTopics extends Span {
+export interface ListTopics extends OperationSpan {
   readonly kind: 'list'
   readonly topics: readonly string[]
   /** True if a possibly lagging replica served the listing. */
@@ -126,13 +126,13 @@ export interface ListTopics extends Span {
 }
 
 /** A high watermark that a client received. */
-export interface End extends Span, TopicPartition {
+export interface HighWatermarkRead extends OperationSpan, TopicPartition {
   readonly kind: 'end'
   readonly highWatermark: number
 }
 
 /** Checksums of complete batches as they were served. */
-export interface Bytes extends Span, TopicPartition {
+export interface BatchBytesRead extends OperationSpan, TopicPartition {
   readonly kind: 'bytes'
   readonly batches: readonly {
     readonly offset: number
@@ -143,14 +143,14 @@ export interface Bytes extends Span, TopicPartition {
 }
 
 /** A producer id was assigned. */
-export interface GivenIdentity extends Span {
+export interface ProducerIdAssigned extends OperationSpan {
   readonly kind: 'identity'
   readonly producerId: number
   readonly producerEpoch: number
 }
 
 /** The final read: a new consumer reads the entire partition after all faults are repaired and the cluster has settled. */
-export interface Final extends Span, TopicPartition {
+export interface FinalRead extends OperationSpan, TopicPartition {
   readonly kind: 'final'
   readonly logStart: number
   readonly highWatermark: number
@@ -162,21 +162,21 @@ export type HistoryOperation =
   | Poll
   | Assign
   | Commit
-  | Committed
+  | CommittedOffsetsRead
   | Trim
-  | Expiring
+  | RetentionEnabled
   | RegisterWrite
   | RegisterRead
   | DeleteTopic
   | ListTopics
-  | End
-  | Bytes
-  | GivenIdentity
-  | Final
+  | HighWatermarkRead
+  | BatchBytesRead
+  | ProducerIdAssigned
+  | FinalRead
 
 /** The operations of a run, in order of invocation. */
 export type History = readonly HistoryOperation[]
 
-export function nameOf({ topic, partition }: TopicPartition): string {
+export function historyPartitionName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }

@@ -1,34 +1,34 @@
 // Records the operations of all clients in a single total order.
 
-import type { History, HistoryOperation, Span } from './history.ts'
+import type { History, HistoryOperation, OperationSpan } from './history.ts'
 
 type Without<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never
 /** An operation without its process and timing. */
-export type Body = Without<HistoryOperation, keyof Span>
+export type OperationBody = Without<HistoryOperation, keyof OperationSpan>
 
-export interface Begun {
+export interface OperationInvocation {
   readonly process: string
   readonly invoked: number
   readonly invokedMs: number
 }
 
 interface Entry {
-  readonly begun: Begun
-  body: Body | undefined
+  readonly begun: OperationInvocation
+  body: OperationBody | undefined
   completed: number
 }
 
 export class Recorder {
   readonly #nowMs: () => number
-  readonly #told: (body: Body) => void
+  readonly #onResult: (body: OperationBody) => void
   readonly #entries: Entry[] = []
   readonly #open = new Map<number, Entry>()
   #moment = 0
 
   /** `nowMs` is only for messages, because the order comes from the calls. `told` is called with each operation's result. */
-  constructor(nowMs: () => number, told: (body: Body) => void = () => {}) {
+  constructor(nowMs: () => number, told: (body: OperationBody) => void = () => {}) {
     this.#nowMs = nowMs
-    this.#told = told
+    this.#onResult = told
   }
 
   get operations(): number {
@@ -39,7 +39,7 @@ export class Recorder {
    * Records an invocation. `meanwhile` is the entry to keep if the operation never completes, and describes its possible effect. A
    * read that never completes leaves no entry.
    */
-  begin(process: string, meanwhile?: Body): Begun {
+  begin(process: string, meanwhile?: OperationBody): OperationInvocation {
     const begun = { process, invoked: this.#moment++, invokedMs: this.#nowMs() }
     const entry = { begun, body: meanwhile, completed: Infinity }
     this.#entries.push(entry)
@@ -48,23 +48,23 @@ export class Recorder {
   }
 
   /** Records that the operation completed or was abandoned. An undefined `body` leaves no entry in the history. */
-  end(begun: Begun, body: Body | undefined): void {
+  end(begun: OperationInvocation, body: OperationBody | undefined): void {
     const entry = this.#open.get(begun.invoked)
     if (entry === undefined) throw new Error(`operation ${begun.invoked} has not begun, or has ended`)
     this.#open.delete(begun.invoked)
     entry.body = body
     entry.completed = this.#moment++
-    if (body !== undefined) this.#told(body)
+    if (body !== undefined) this.#onResult(body)
   }
 
   /** Records a further result of the same response, with the same invocation and a completion of now. */
-  also(begun: Begun, body: Body): void {
+  also(begun: OperationInvocation, body: OperationBody): void {
     const entry = { begun, body, completed: this.#moment++ }
     this.#entries.push(entry)
   }
 
   /** Records an instantaneous operation. */
-  note(process: string, body: Body): void {
+  note(process: string, body: OperationBody): void {
     this.end(this.begin(process), body)
   }
 

@@ -2,10 +2,10 @@
 
 import type { RunProgress } from '../report-data.ts'
 import { sparkline } from '../report/distribution.ts'
-import { cut, printable, type Paint } from '../report/terminal-text.ts'
-import { grouped } from '../report/words.ts'
+import { truncateToWidth, printable, type Paint } from '../report/terminal-text.ts'
+import { formatThousands } from '../report/words.ts'
 
-export interface Shown {
+export interface LiveViewState {
   readonly title: string
   readonly phase: string
   /** Undefined until the first progress report. */
@@ -18,7 +18,7 @@ type Part = readonly [text: string, style?: Parameters<Paint>[0]]
 
 const labelWidth = 14
 
-export function frameLines(shown: Shown, columns: number, paint: Paint): string[] {
+export function frameLines(shown: LiveViewState, columns: number, paint: Paint): string[] {
   // Leave the last column empty, because some terminals wrap a line that fills it.
   const width = Math.max(1, columns - 1)
   const { title, phase, now, rates } = shown
@@ -48,7 +48,7 @@ function progressParts(now: RunProgress, width: number): Part[] {
 }
 
 function rateParts(now: RunProgress, rates: readonly number[], width: number): Part[] {
-  const said = `${grouped(now.acknowledged)}  ${grouped(now.acknowledgedPerSecond)}/s  `
+  const said = `${formatThousands(now.acknowledged)}  ${formatThousands(now.acknowledgedPerSecond)}/s  `
   const room = width - labelWidth - said.length
   return [[said], [room < 4 ? '' : sparkline(rates.slice(-Math.min(60, room))), 'green']]
 }
@@ -56,9 +56,9 @@ function rateParts(now: RunProgress, rates: readonly number[], width: number): P
 function refusedParts({ failed, indeterminate }: RunProgress): Part[] {
   const style = (value: number) => (value > 0 ? 'yellow' : 'dim')
   return [
-    [grouped(failed), style(failed)],
+    [formatThousands(failed), style(failed)],
     ['   outcome unknown ', 'dim'],
-    [grouped(indeterminate), style(indeterminate)],
+    [formatThousands(indeterminate), style(indeterminate)],
   ]
 }
 
@@ -83,7 +83,7 @@ function painted(parts: readonly Part[], width: number, paint: Paint): string {
   let room = width
   return parts
     .map(([text, style]) => {
-      const seen = room <= 0 ? '' : cut(printable(text), room)
+      const seen = room <= 0 ? '' : truncateToWidth(printable(text), room)
       room -= seen.length
       return style === undefined || seen === '' ? seen : paint(style, seen)
     })

@@ -3,8 +3,8 @@
 
 import type { LiveView, RunProgress } from '../report-data.ts'
 import { printable, paintWith, type Paint } from '../report/terminal-text.ts'
-import { grouped, roughly } from '../report/words.ts'
-import { frameLines, type Shown } from './frame-lines.ts'
+import { formatThousands, formatRoughDuration } from '../report/words.ts'
+import { frameLines, type LiveViewState } from './frame-lines.ts'
 import { ScreenFrame, type Terminal } from './terminal.ts'
 
 const plainEveryMs = 10_000
@@ -62,7 +62,7 @@ class RedrawnView implements LiveView {
 
   #draw(above?: string): void {
     if (this.#over) return
-    const shown: Shown = { title: this.#title, phase: this.#phase, now: this.#now, rates: this.#rates }
+    const shown: LiveViewState = { title: this.#title, phase: this.#phase, now: this.#now, rates: this.#rates }
     this.#frame.draw(frameLines(shown, this.#terminal.size().columns, this.#paint), above)
   }
 }
@@ -88,9 +88,9 @@ class PlainView implements LiveView {
     const { acknowledged, failed, indeterminate, down, round, rounds } = now
     const parts = [
       ...(rounds > 1 ? [`round ${round} of ${rounds}`] : []),
-      `${grouped(acknowledged)} acknowledged`,
-      ...(failed > 0 ? [`${grouped(failed)} rejected`] : []),
-      ...(indeterminate > 0 ? [`${grouped(indeterminate)} unknown`] : []),
+      `${formatThousands(acknowledged)} acknowledged`,
+      ...(failed > 0 ? [`${formatThousands(failed)} rejected`] : []),
+      ...(indeterminate > 0 ? [`${formatThousands(indeterminate)} unknown`] : []),
       ...(down.length > 0 ? [`down: ${down.join(', ')}`] : []),
     ]
     this.#say(parts.join(', '))
@@ -101,7 +101,7 @@ class PlainView implements LiveView {
   }
 
   done(): void {
-    this.#say(`ended after ${roughly(this.#elapsedMs)}`)
+    this.#say(`ended after ${formatRoughDuration(this.#elapsedMs)}`)
   }
 
   #say(text: string): void {

@@ -10,12 +10,12 @@ import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { addressesOf } from '../clients/addresses.ts'
-import type { WholePartition } from '../clients/whole-log.ts'
+import type { PartitionContents } from '../clients/whole-log.ts'
 import type { Anomaly } from '../history/anomaly.ts'
 import type { ChaosOptions } from '../options.ts'
 import { sleep, realTime } from '../processes/process.ts'
 import type { LiveView, PipelineFigures } from '../report-data.ts'
-import type { Stopping } from '../stopping.ts'
+import type { RunCancellation } from '../stopping.ts'
 import { poll } from '../../env/retry.ts'
 import { checkOutput, type OutputRecord } from './check-output.ts'
 import { PipelineWorkers } from './workers.ts'
@@ -28,14 +28,14 @@ export interface PipelineParts {
   readonly options: ChaosOptions
   readonly bootstrap: string
   readonly view: LiveView
-  readonly stopping: Stopping
+  readonly stopping: RunCancellation
 }
 
 /** The transaction version of each worker. */
 const PROTOCOLS = [2, 1, 2] as const
 /** Longer than the workers' transaction and session timeouts together. */
 const STALL_MS_MAX = 60_000
-const LOOK_MS = 50
+const POLL_MS = 50
 /** How long a resumed zombie worker may run before it is killed. */
 const ZOMBIE_MS = 1_000
 
@@ -129,7 +129,7 @@ export class Pipeline {
   }
 
   /** Checks the output once the load has ended. `anomalies` is set even if this throws `PipelineStalled`. */
-  async check(input: readonly WholePartition[]): Promise<void> {
+  async check(input: readonly PartitionContents[]): Promise<void> {
     const follower = this.#follower!
     const last = new OutputReader(this.#cluster, this.#partitionsOf(this.#output))
     let isComplete = false
@@ -165,7 +165,7 @@ export class Pipeline {
     return Array.from({ length }, (_, partition) => ({ topic, partition }))
   }
 
-  async #hasProcessed(input: readonly WholePartition[]): Promise<boolean> {
+  async #hasProcessed(input: readonly PartitionContents[]): Promise<boolean> {
     const coordinator = new Coordinator(this.#cluster, this.#groupId)
     const partitions = this.#partitionsOf(this.#parts.options.topic)
     try {
@@ -179,7 +179,7 @@ export class Pipeline {
   }
 
   async #until(otherwise: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    if (await poll(realTime, { delay: LOOK_MS, timeoutMs: STALL_MS_MAX }, holds)) return
+    if (await poll(realTime, { delay: POLL_MS, timeoutMs: STALL_MS_MAX }, holds)) return
     const said = this.#workers?.lastWords ?? ''
     const last = said === '' ? '' : ` The last error of a worker was: ${said}`
     throw new PipelineStalled(`After ${STALL_MS_MAX / 1000} s ${otherwise}.${last}`)

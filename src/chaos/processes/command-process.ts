@@ -2,7 +2,7 @@
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
-import { ended } from './process.ts'
+import { waitForProcessExit } from './process.ts'
 
 const SAID_LENGTH_MAX = 1_500
 
@@ -19,7 +19,7 @@ export class CommandProcess {
     this.#child = spawn(program, args, { stdio: ['ignore', out, out], detached: true })
     closeSync(out)
     this.#logFile = logFile
-    this.#ended = ended(this.#child)
+    this.#ended = waitForProcessExit(this.#child)
     process.once('exit', this.#killNow)
     void this.#ended.then(() => process.off('exit', this.#killNow))
   }

@@ -2,7 +2,7 @@
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { ended } from './process.ts'
+import { waitForProcessExit } from './process.ts'
 
 const SAID_LENGTH_MAX = 2_000
 
@@ -31,7 +31,7 @@ export class LineProgram {
     })
     this.#child = child
     createInterface({ input: child.stdout }).on('line', onLine)
-    child.stderr.on('data', (chunk: Buffer) => this.overhear(chunk.toString()))
+    child.stderr.on('data', (chunk: Buffer) => this.captureOutput(chunk.toString()))
     child.on('error', onFailure)
     child.on('exit', (code, signal) => {
       if (this.#closing) return
@@ -39,12 +39,12 @@ export class LineProgram {
     })
   }
 
-  tell(line: string): void {
+  writeLine(line: string): void {
     this.#child.stdin?.write(`${line}\n`)
   }
 
   /** Keeps recent output for the error message, in case the program exits unexpectedly. */
-  overhear(text: string): void {
+  captureOutput(text: string): void {
     this.#said = (this.#said + text).slice(-SAID_LENGTH_MAX)
   }
 
@@ -52,13 +52,13 @@ export class LineProgram {
   finish(): Promise<void> {
     this.#closing = true
     this.#child.stdin?.end()
-    return ended(this.#child)
+    return waitForProcessExit(this.#child)
   }
 
   /** Kills the program immediately. */
   close(): Promise<void> {
     this.#closing = true
     this.#child.kill('SIGKILL')
-    return ended(this.#child)
+    return waitForProcessExit(this.#child)
   }
 }

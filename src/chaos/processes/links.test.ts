@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
-import { Links } from './links.ts'
+import { RaftLinkProxies } from './links.ts'
 
 /** Longer than bytes take to cross a link that is not cut. */
 const HELD_MS = 100
@@ -27,7 +27,10 @@ async function portsByName(): Promise<ReadonlyMap<string, number>> {
 test('bytes are held in the cut direction and delivered after the link heals', async (t) => {
   const ports = await portsByName()
   const port = (name: string) => ports.get(name) ?? 0
-  const links = new Links([1, 2], { raftPort: (id) => port(String(id)), linkPort: (from, to) => port(`${from} ${to}`) })
+  const links = new RaftLinkProxies([1, 2], {
+    raftPort: (id) => port(String(id)),
+    linkPort: (from, to) => port(`${from} ${to}`),
+  })
   await links.open()
   const server = createServer().listen(port('2'), '127.0.0.1')
   await once(server, 'listening')
@@ -72,7 +75,7 @@ test('bytes are held in the cut direction and delivered after the link heals', a
 
 test('closing one side closes the other, but on a cut link only after it heals', async (t) => {
   const ports = await portsByName()
-  const links = new Links([1, 2], {
+  const links = new RaftLinkProxies([1, 2], {
     raftPort: (id) => ports.get(String(id)) ?? 0,
     linkPort: (from, to) => ports.get(`${from} ${to}`) ?? 0,
   })

@@ -18,7 +18,7 @@ interface Pair {
   there: Socket | undefined
 }
 
-export class Links {
+export class RaftLinkProxies {
   readonly #ids: readonly number[]
   readonly #ports: LinkPorts
   readonly #servers: Server[] = []

@@ -5,8 +5,8 @@ import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import type { NetAddress } from '../../env/network.ts'
 import { ChronikServer, type ServerOptions } from './server.ts'
-import { over } from './over.ts'
-import { Links } from './links.ts'
+import { waitUntilSettled } from './over.ts'
+import { RaftLinkProxies } from './links.ts'
 
 export interface ProcessesOptions {
   readonly directory: string
@@ -17,7 +17,7 @@ export interface ProcessesOptions {
   readonly portBase: number
   readonly proxied?: boolean
   /** Creates proxies through which clients reach the nodes. */
-  readonly taps?: (cluster: ClusterProcesses) => ClientTaps
+  readonly taps?: (cluster: ClusterProcesses) => ClientProxies
   /** Extra command-line flags for every node. */
   readonly settings?: readonly string[]
   /** See ServerOptions. */
@@ -26,13 +26,13 @@ export interface ProcessesOptions {
 }
 
 /** Proxies between clients and nodes, listening on each node's `tapPort`. */
-export interface ClientTaps {
+export interface ClientProxies {
   open(): Promise<void>
   close(): Promise<void>
 }
 
 /** How many ports a cluster uses. */
-export const PORTS = 120
+export const PORTS_PER_CLUSTER = 120
 const RAFT_AT = 10
 const HTTP_AT = 20
 const LINKS_AT = 40
@@ -50,11 +50,11 @@ export class ClusterProcesses {
   readonly #paused = new Set<number>()
   readonly #installed = new Map<number, ServerOptions['program']>()
   readonly #configured = new Map<number, readonly string[]>()
-  readonly links: Links | undefined
+  readonly links: RaftLinkProxies | undefined
   /** Each node's own Kafka listener, bypassing any proxy. */
   readonly kafka = new Map<number, NetAddress>()
   readonly http = new Map<number, NetAddress>()
-  readonly #taps: ClientTaps | undefined
+  readonly #taps: ClientProxies | undefined
 
   constructor(options: ProcessesOptions) {
     if (options.nodes < 1) throw new Error('a cluster needs a node')
@@ -63,7 +63,7 @@ export class ClusterProcesses {
     mkdirSync(options.directory, { recursive: true })
     process.once('exit', this.#killAll)
     if (options.proxied === true) {
-      this.links = new Links(this.ids, {
+      this.links = new RaftLinkProxies(this.ids, {
         raftPort: (id) => this.raftPort(id),
         linkPort: (from, to) => options.portBase + LINKS_AT + (from - 1) * NODES_MAX + to,
       })
@@ -190,7 +190,7 @@ export class ClusterProcesses {
     this.#servers.set(id, server)
     const starting = server.start()
     this.#starting.set(id, starting)
-    void over(starting) // a caller that kills the node during startup does not await this promise
+    void waitUntilSettled(starting) // a caller that kills the node during startup does not await this promise
     return starting
   }
 
@@ -224,12 +224,12 @@ export class ClusterProcesses {
   async kill(id: number): Promise<void> {
     this.#paused.delete(id)
     await this.#servers.get(id)?.kill()
-    await over(this.#starting.get(id))
+    await waitUntilSettled(this.#starting.get(id))
   }
 
   async stop(id: number): Promise<void> {
     await this.#servers.get(id)?.stop()
-    await over(this.#starting.get(id))
+    await waitUntilSettled(this.#starting.get(id))
   }
 
   pause(id: number): void {

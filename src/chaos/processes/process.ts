@@ -5,7 +5,7 @@ import type { ChildProcess } from 'node:child_process'
 import { NodeClock, NodeTimers } from '../../env/node/node-clock.ts'
 import { sleepFor, type RetryEnv } from '../../env/retry.ts'
 
-export interface Finished {
+export interface FinishedProcess {
   readonly code: number | null
   readonly signal: string | null
   readonly stdout: Buffer
@@ -21,7 +21,7 @@ export interface CommandOptions {
 }
 
 /** Runs a command to completion. Rejects if the command can't start or times out, but never because of its exit code. */
-export function run(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Finished> {
+export function run(command: string, args: readonly string[], options: CommandOptions = {}): Promise<FinishedProcess> {
   const timeoutMs = options.timeoutMs ?? 60_000
   const startedMs = Date.now()
   return new Promise((resolve, reject) => {
@@ -49,7 +49,7 @@ export function run(command: string, args: readonly string[], options: CommandOp
       const stderr = Buffer.concat(err).toString()
       if (late) {
         const said = (stderr + Buffer.concat(out).toString()).slice(-1500)
-        reject(new Error(`${show(command, args)} did not end within ${timeoutMs} ms\n${said}`))
+        reject(new Error(`${formatCommandLine(command, args)} did not end within ${timeoutMs} ms\n${said}`))
         return
       }
       resolve({ code, signal, stdout: Buffer.concat(out), stderr, ms: Date.now() - startedMs })
@@ -59,16 +59,20 @@ export function run(command: string, args: readonly string[], options: CommandOp
 }
 
 /** Like `run`, but rejects unless the exit code is 0. The error includes the command's output. */
-export async function runOk(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Finished> {
+export async function runOk(
+  command: string,
+  args: readonly string[],
+  options: CommandOptions = {},
+): Promise<FinishedProcess> {
   const done = await run(command, args, options)
   if (done.code !== 0) {
     const said = (done.stderr + done.stdout.toString()).slice(-3000)
-    throw new Error(`${show(command, args)} ended with ${done.code ?? done.signal}\n${said}`)
+    throw new Error(`${formatCommandLine(command, args)} ended with ${done.code ?? done.signal}\n${said}`)
   }
   return done
 }
 
-export function show(command: string, args: readonly string[]): string {
+export function formatCommandLine(command: string, args: readonly string[]): string {
   const words = [command, ...args].map((word) => (/^[\w./:=@,+-]+$/.test(word) ? word : JSON.stringify(word)))
   const line = words.join(' ')
   return line.length > 400 ? `${line.slice(0, 400)}…` : line
@@ -81,7 +85,7 @@ export function sleep(ms: number): Promise<void> {
 }
 
 /** Resolves when the process has exited, for any reason. */
-export function ended(child: ChildProcess): Promise<void> {
+export function waitForProcessExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve()
   return new Promise((resolve) => child.once('exit', () => resolve()))
 }

@@ -9,7 +9,7 @@ import path from 'node:path'
 import { packageRoot } from '../../env/node/package-files.ts'
 import { isFree } from '../../env/node/free-port.ts'
 import { RetryLoop } from '../../env/retry.ts'
-import { ended, realTime } from './process.ts'
+import { waitForProcessExit, realTime } from './process.ts'
 
 export interface Server {
   readonly kind: 'chronik' | 'kafka'
@@ -92,7 +92,7 @@ export abstract class ProcessServer {
     child.once('exit', () => {
       if (this.child === child) this.child = undefined
     })
-    await firstAnswer(this.port, 60_000, () => {
+    await waitForKafkaPort(this.port, 60_000, () => {
       if (child.exitCode !== null || child.signalCode !== null) {
         throw new Error(`the server exited during startup (${child.exitCode ?? child.signalCode})\n${this.tail()}`)
       }
@@ -108,7 +108,7 @@ export abstract class ProcessServer {
     const child = this.child
     if (child === undefined) return
     child.kill('SIGKILL')
-    await ended(child)
+    await waitForProcessExit(child)
     this.child = undefined
   }
 
@@ -117,7 +117,7 @@ export abstract class ProcessServer {
     if (child === undefined) return
     child.kill('SIGTERM')
     const timer = setTimeout(() => child.kill('SIGKILL'), 20_000)
-    await ended(child)
+    await waitForProcessExit(child)
     clearTimeout(timer)
     this.child = undefined
   }
@@ -185,7 +185,7 @@ export const apiVersionsRequest = Buffer.from([0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0
 const POLL_MS = 20
 
 /** Sends ApiVersions until the server responds. `watch` is called between attempts and may throw to give up. */
-export async function firstAnswer(port: number, timeoutMs: number, watch: () => void): Promise<void> {
+export async function waitForKafkaPort(port: number, timeoutMs: number, watch: () => void): Promise<void> {
   // Each attempt takes CPU time from the server that is starting.
   const loop = new RetryLoop(realTime, { delay: POLL_MS, timeoutMs })
   while (!(await answers(port))) {

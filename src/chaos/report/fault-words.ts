@@ -1,7 +1,7 @@
 // Summarizes the injected faults as a clause, such as "node 2 was killed 20 times".
 
 import type { Fault, FaultKind } from '../report-data.ts'
-import { enumerated, times } from './words.ts'
+import { joinWithAnd, times } from './words.ts'
 
 type NodeFault = Exclude<FaultKind, 'command'>
 
@@ -16,7 +16,7 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
 }
 
 /** Returns undefined if there were no faults. */
-export function faultsDone(faults: readonly Fault[]): string | undefined {
+export function describeInjectedFaults(faults: readonly Fault[]): string | undefined {
   const commands = faults.filter(({ kind }) => kind === 'command').length
   const clauses = [...nodeClause(faults), ...(commands > 0 ? [`the fault command ran ${times(commands)}`] : [])]
   return clauses.length === 0 ? undefined : clauses.join(' and ')
@@ -35,7 +35,7 @@ function nodeClause(faults: readonly Fault[]): string[] {
   const subject = typeof only === 'number' ? `node ${only}` : 'nodes'
   const parts = kinds.map(({ kind, of }) => `${done[kind][verb]} ${times(of.length)}`)
   // Only the first verb keeps its auxiliary: "were killed twice, paused once and had a full disk once".
-  return [`${subject} ${enumerated(parts.map((part, i) => (i === 0 ? part : part.replace(/^(was|were) /, ''))))}`]
+  return [`${subject} ${joinWithAnd(parts.map((part, i) => (i === 0 ? part : part.replace(/^(was|were) /, ''))))}`]
 }
 
 /** Returns "nodes 1, 2 and 3 were killed twice each", or just the total if the counts differ or a node is unknown. */
@@ -48,5 +48,5 @@ function ofOneKind({ kind, of }: { kind: NodeFault; of: readonly Fault[] }): str
     return `nodes ${done[kind].many} ${times(of.length)}`
   }
   const names = [...byNode.keys()].toSorted((a, b) => Number(a) - Number(b)).map(String)
-  return `nodes ${enumerated(names)} ${done[kind].many} ${times(each)} each`
+  return `nodes ${joinWithAnd(names)} ${done[kind].many} ${times(each)} each`
 }

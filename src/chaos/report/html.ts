@@ -4,13 +4,13 @@
 import type { AnomalyRecord } from '../history/anomaly.ts'
 import type { ChaosReport, ReadBack } from '../report-data.ts'
 import { distributionOf } from './distribution.ts'
-import { limitsOf } from './limits.ts'
+import { describeRunLimits } from './limits.ts'
 import { html, type Markup } from './markup.ts'
 import { failoversSection, faultList, metricsSection, phasesSection } from './page-figures.ts'
 import { pageStyle } from './page-style.ts'
 import { timelineSvg } from './timeline.ts'
-import { groupAnomalies, placesShort, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, grouped, lasting, roughly, times } from './words.ts'
+import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
+import { count, formatThousands, formatPreciseDuration, formatRoughDuration, times } from './words.ts'
 
 export function renderHtml(report: ChaosReport): string {
   const { verdict, scenario, startedMs, durationMs, what } = report
@@ -44,13 +44,13 @@ export function renderHtml(report: ChaosReport): string {
       </head>
       <body>
         <header class="${verdict.outcome}">
-          <p>Chronik chaos · ${scenario} · ${calendar(startedMs)} · ${roughly(durationMs)}</p>
+          <p>Chronik chaos · ${scenario} · ${calendar(startedMs)} · ${formatRoughDuration(durationMs)}</p>
           <h1>${verdict.headline}</h1>
           <div class="verdict">${verdict.sentences.map((sentence) => html`<p>${sentence}</p>`)}</div>
           <div class="limits">
             <h2>Limits of this result</h2>
             <ul>
-              ${limitsOf(report).map((sentence) => html`<li>${sentence}</li>`)}
+              ${describeRunLimits(report).map((sentence) => html`<li>${sentence}</li>`)}
             </ul>
           </div>
         </header>
@@ -81,38 +81,38 @@ function keyFigures({ totals, faults, failovers, phases, readBack }: ChaosReport
   const failover = distributionOf(next.map(({ ms }) => ms))
   const gap = Math.max(0, ...phases.map(({ unavailableMs }) => unavailableMs))
   const wasRead = readBack[0]?.result === 'equal'
-  const lost = totals.lost > 0 ? html`<span class="bad">${grouped(totals.lost)}</span>` : '0'
+  const lost = totals.lost > 0 ? html`<span class="bad">${formatThousands(totals.lost)}</span>` : '0'
   return html`<dl class="figures">
     <div>
       <dt>Acknowledged</dt>
-      <dd>${grouped(totals.acknowledged)}<small>of ${count(totals.attempted, 'record')}</small></dd>
+      <dd>${formatThousands(totals.acknowledged)}<small>of ${count(totals.attempted, 'record')}</small></dd>
     </div>
     <div>
       <dt>Lost</dt>
       <dd>
         ${wasRead || totals.lost > 0 ? lost : '?'}<small
-          >${wasRead ? `${grouped(totals.read)} read back` : 'not read back'}${
-            totals.forgone > 0 && `, ${grouped(totals.forgone)} not in the backup`
+          >${wasRead ? `${formatThousands(totals.read)} read back` : 'not read back'}${
+            totals.forgone > 0 && `, ${formatThousands(totals.forgone)} not in the backup`
           }</small
         >
       </dd>
     </div>
     <div>
       <dt>Faults</dt>
-      <dd>${grouped(faults.length)}</dd>
+      <dd>${formatThousands(faults.length)}</dd>
     </div>
     ${
       failover !== undefined &&
       html`<div>
         <dt>Writes resumed after</dt>
-        <dd>${lasting(failover.median)}<small>at most ${lasting(failover.max)}</small></dd>
+        <dd>${formatPreciseDuration(failover.median)}<small>at most ${formatPreciseDuration(failover.max)}</small></dd>
       </div>`
     }
     ${
       phases.length > 0 &&
       html`<div>
         <dt>Longest gap</dt>
-        <dd>${lasting(gap)}<small>without any acknowledgement</small></dd>
+        <dd>${formatPreciseDuration(gap)}<small>without any acknowledgement</small></dd>
       </div>`
     }
   </dl>`
@@ -135,9 +135,9 @@ const recordsMax = 100
 
 function anomalyBlock({ name, meaning, all, first, places }: AnomalyGroup): Markup {
   const records = all.flatMap((anomaly) => anomaly.records)
-  const more = all.length > findingsMax && html`<li>and ${grouped(all.length - findingsMax)} more</li>`
+  const more = all.length > findingsMax && html`<li>and ${formatThousands(all.length - findingsMax)} more</li>`
   return html`<div class="anomaly">
-    <h3><code>${name}</code> ${times(all.length)}, in ${placesShort(places, 8)}</h3>
+    <h3><code>${name}</code> ${times(all.length)}, in ${summarizeLocations(places, 8)}</h3>
     <p>${meaning}</p>
     <ul>
       ${all.slice(0, findingsMax).map(({ where, text }) => html`<li>${where}: ${text}</li>`)}${more}
@@ -151,7 +151,8 @@ function recordList(records: readonly AnomalyRecord[]): Markup {
   const named = records
     .slice(0, recordsMax)
     .map(({ partition, offset, value }) => `partition ${partition}, offset ${offset ?? 'unknown'}: ${value}`)
-  const more = records.length > recordsMax ? [`and ${grouped(records.length - recordsMax)} more in report.json`] : []
+  const more =
+    records.length > recordsMax ? [`and ${formatThousands(records.length - recordsMax)} more in report.json`] : []
   return html`<details>
     <summary>${count(records.length, 'record')} affected</summary>
     <pre>${[...named, ...more].join('\n')}</pre>
@@ -196,7 +197,7 @@ function proofSection({ readBack }: ChaosReport): Markup {
 function readerLine(reader: ReadBack): string {
   const { client, text } = reader
   if (!('records' in reader)) return `${client} did not read the log: ${text}`
-  const read = `${client} read ${count(reader.records, 'record')} in ${lasting(reader.seconds * 1000)}`
+  const read = `${client} read ${count(reader.records, 'record')} in ${formatPreciseDuration(reader.seconds * 1000)}`
   return reader.result === 'equal' ? `${read}.` : `${read}, and they differ: ${text}`
 }
 
@@ -206,7 +207,10 @@ function runSection(report: ChaosReport): Markup {
     ['Chronik', chronik],
     ['Rounds', rounds === repeat ? String(rounds) : `${rounds} of ${repeat}`],
     ['Seed', String(seed)],
-    ['Machine', `${count(machine.cores, 'core')}, ${grouped(machine.memoryBytes / 2 ** 30)} GiB, ${machine.platform}`],
+    [
+      'Machine',
+      `${count(machine.cores, 'core')}, ${formatThousands(machine.memoryBytes / 2 ** 30)} GiB, ${machine.platform}`,
+    ],
     ['Load average before the run', machine.load.toFixed(1)],
     ['Report', id],
   ]

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Fault, Findings } from '../report-data.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
-import { limitsOf, lossLeftOpen } from './limits.ts'
+import { describeRunLimits, lossProbabilityBound } from './limits.ts'
 
 const [kill] = sampleFindings().faults
 assert.ok(kill)
 const kills = (often: number): Fault[] => Array.from({ length: often }, () => kill)
-const first = (changes: Partial<Findings>): string | undefined => limitsOf(sampleFindings(changes))[0]
+const first = (changes: Partial<Findings>): string | undefined => describeRunLimits(sampleFindings(changes))[0]
 
 test('the limits state what the kills prove, what the load was, and that no power was cut', () => {
-  const [shown, ...others] = limitsOf(sampleFindings())
+  const [shown, ...others] = describeRunLimits(sampleFindings())
   assert.equal(
     shown,
     'After 3 kills without a loss, the probability that one kill loses data is at most 64%, ' +
@@ -25,7 +25,7 @@ test('the limits state what the kills prove, what the load was, and that no powe
 
 test('the bound is the loss probability that this many faults would miss in one of twenty runs', () => {
   for (const faults of [1, 2, 20, 299]) {
-    const missed = (1 - lossLeftOpen(faults)) ** faults
+    const missed = (1 - lossProbabilityBound(faults)) ** faults
     assert.ok(Math.abs(missed - 0.05) < 1e-9)
   }
   assert.match(first({ faults: kills(1) }) ?? '', /^After 1 kill .* at most 95%,/)
@@ -43,8 +43,8 @@ test('faults other than kills are called faults, and an existing cluster may hav
   assert.match(first({ faults: [kill, pause] }) ?? '', /^After 2 faults .*; 299 faults /)
   const behind = { what: 'not in the backup', ms: 4_000, fault: 0 } as const
   assert.match(first({ faults: kills(3), failovers: [behind] }) ?? '', /^After 1 disaster /)
-  const all = limitsOf(sampleFindings({ faults: [pause] }))
+  const all = describeRunLimits(sampleFindings({ faults: [pause] }))
   assert.ok(all.includes('No power was cut, so a missing fsync would go undetected.'))
-  const given = limitsOf(sampleFindings({ givenCluster: 'a:9092' }))
+  const given = describeRunLimits(sampleFindings({ givenCluster: 'a:9092' }))
   assert.match(given.at(-1) ?? '', /^Unless power was cut, /)
 })

@@ -2,13 +2,13 @@
 
 import type { Findings } from '../report-data.ts'
 import { isProven } from './verdict.ts'
-import { count, grouped } from './words.ts'
+import { count, formatThousands } from './words.ts'
 
 /** The significance level: the chance that a run finds no loss although the loss probability equals the stated bound. */
 const CHANCE_UNSEEN = 0.05
 const RARE = 0.01
 
-export function limitsOf(findings: Findings): string[] {
+export function describeRunLimits(findings: Findings): string[] {
   return [...ofFaults(findings), ...ofLoad(findings), ...ofMachine(findings)]
 }
 
@@ -16,7 +16,7 @@ export function limitsOf(findings: Findings): string[] {
  * The upper confidence bound on the probability p that one fault loses data, after `faults` faults without a loss. It is the largest
  * p for which (1 - p)^faults is at least `CHANCE_UNSEEN`.
  */
-export function lossLeftOpen(faults: number): number {
+export function lossProbabilityBound(faults: number): number {
   return 1 - CHANCE_UNSEEN ** (1 / faults)
 }
 
@@ -29,7 +29,7 @@ function ofFaults(findings: Findings): string[] {
   const often = disasters > 0 ? disasters : faults.length
   const isKill = faults.every(({ kind }) => kind === 'kill')
   const noun = disasters > 0 ? 'disaster' : isKill ? 'kill' : 'fault'
-  const bound = percent(lossLeftOpen(often))
+  const bound = percent(lossProbabilityBound(often))
   const needed = Math.ceil(Math.log(CHANCE_UNSEEN) / Math.log(1 - RARE))
   const more = often < needed ? `; ${needed} ${noun}s would lower this bound to ${percent(RARE)}` : ''
   const passed = `After ${count(often, noun)} without a loss`
@@ -60,6 +60,6 @@ function ofMachine({ givenCluster, nodes, faults }: Findings): string[] {
   const killed = faults.some(({ kind }) => kind === 'kill' || kind === 'corruption')
   return [
     `No power was cut, so a missing fsync would go undetected${killed ? `: ${survives}` : ''}.`,
-    `All ${grouped(nodes)} nodes shared one machine and its clock.`,
+    `All ${formatThousands(nodes)} nodes shared one machine and its clock.`,
   ]
 }

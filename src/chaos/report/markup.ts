@@ -9,10 +9,10 @@ export class Markup {
 }
 
 /** A value in a template. False and undefined render as nothing. */
-export type Part = string | number | Markup | readonly Markup[] | false | undefined
+export type MarkupValue = string | number | Markup | readonly Markup[] | false | undefined
 
 /** A template tag: `` html`<p>${text}</p>` ``. Attribute values must be in double quotes. Indentation is removed. */
-export function html(pieces: TemplateStringsArray, ...parts: readonly Part[]): Markup {
+export function html(pieces: TemplateStringsArray, ...parts: readonly MarkupValue[]): Markup {
   const flat = pieces.map((piece) => piece.replaceAll(/\n\s+/g, '\n'))
   return new Markup(flat.map((piece, i) => piece + written(parts[i])).join(''))
 }
@@ -22,7 +22,7 @@ export function css(pieces: TemplateStringsArray): string {
   return pieces.join('').replaceAll(/\n\s*/g, '\n').trim()
 }
 
-function written(part: Part): string {
+function written(part: MarkupValue): string {
   if (part === undefined || part === false) return ''
   if (part instanceof Markup) return part.text
   if (typeof part === 'object') return part.map(({ text }) => text).join('')

@@ -2,7 +2,7 @@
 
 import type { ChaosReport, MetricSample } from '../report-data.ts'
 import { distributionOf } from './distribution.ts'
-import { grouped } from './words.ts'
+import { formatThousands } from './words.ts'
 
 export interface ReportMetric {
   /** The metric's name in `/metrics`. Labelled series are summed. */
@@ -83,6 +83,6 @@ function growth(value: number, start = 0): number {
 }
 
 function figure({ unit, grows }: ReportMetric, value: number): string {
-  if (unit === 'bytes') return `${grouped(value / 1e6)} MB`
-  return grows && value > 0 ? `+${grouped(value)}` : grouped(value)
+  if (unit === 'bytes') return `${formatThousands(value / 1e6)} MB`
+  return grows && value > 0 ? `+${formatThousands(value)}` : formatThousands(value)
 }

@@ -5,8 +5,8 @@ import { binned, distributionOf, niceCeiling, type Distribution } from './distri
 import { html, type Markup } from './markup.ts'
 import { metricRows } from './metrics.ts'
 import { smallTable, tableOf, type PageCell } from './page-table.ts'
-import { boxes, clock, digits, label, line } from './plot.ts'
-import { count, grouped, lasting } from './words.ts'
+import { rectanglesPath, formatElapsed, roundCoordinate, label, line } from './plot.ts'
+import { count, formatThousands, formatPreciseDuration } from './words.ts'
 
 export function phasesSection({ phases }: ChaosReport): Markup | undefined {
   if (phases.length === 0) return undefined
@@ -24,20 +24,23 @@ export function phasesSection({ phases }: ChaosReport): Markup | undefined {
 
 function phaseCells(phase: Phase): PageCell[] {
   const { name, attempted, acknowledged, failed, indeterminate, latencyMs, unavailableMs } = phase
-  const errors = Object.entries(phase.errors).map(([error, often]) => `${grouped(often)} × ${error}`)
-  const doubtful = (value: number): PageCell => ({ said: grouped(value), ...(value > 0 ? { className: 'some' } : {}) })
+  const errors = Object.entries(phase.errors).map(([error, often]) => `${formatThousands(often)} × ${error}`)
+  const doubtful = (value: number): PageCell => ({
+    said: formatThousands(value),
+    ...(value > 0 ? { className: 'some' } : {}),
+  })
   const times = latencyMs === null ? [] : [latencyMs.p50, latencyMs.p99, latencyMs.max]
   const unmet = phase.unmet.map((text) => html`<small class="bad">${text}</small>`)
   return [
     {
       said: html`${name}<small>${phase.expectation}</small>${unmet}${errors.length > 0 && html`<small>${errors.join(', ')}</small>`}`,
     },
-    { said: grouped(attempted) },
-    { said: grouped(acknowledged) },
+    { said: formatThousands(attempted) },
+    { said: formatThousands(acknowledged) },
     doubtful(failed),
     doubtful(indeterminate),
-    ...(latencyMs === null ? ['–', '–', '–'] : times.map(lasting)).map((said) => ({ said })),
-    { said: lasting(unavailableMs) },
+    ...(latencyMs === null ? ['–', '–', '–'] : times.map(formatPreciseDuration)).map((said) => ({ said })),
+    { said: formatPreciseDuration(unavailableMs) },
   ]
 }
 
@@ -85,20 +88,20 @@ function spread(kind: FailoverKind, values: readonly number[], of: Distribution)
     <h3>${title}</h3>
     <p>${meaning}</p>
     <svg viewBox="0 0 ${spreadWidth} ${spreadHeight + 20}" role="img" aria-label="${said}">
-      <path class="bars" d="${boxes(bars)}" />
+      <path class="bars" d="${rectanglesPath(bars)}" />
       ${line('grid', 0, spreadHeight, spreadWidth, spreadHeight)}
-      ${line('median', digits(median), 0, digits(median), spreadHeight)}
-      ${label('0', { x: 0, y: spreadHeight + 15 })}${label(lasting(top), { x: spreadWidth, y: spreadHeight + 15, anchor: 'end' })}
+      ${line('median', roundCoordinate(median), 0, roundCoordinate(median), spreadHeight)}
+      ${label('0', { x: 0, y: spreadHeight + 15 })}${label(formatPreciseDuration(top), { x: spreadWidth, y: spreadHeight + 15, anchor: 'end' })}
     </svg>
     <p>${said}</p>
   </figure>`
 }
 
 function spreadText({ count: often, median, p90, max }: Distribution): string {
-  if (often === 1) return `Measured once: ${lasting(max)}`
+  if (often === 1) return `Measured once: ${formatPreciseDuration(max)}`
   // A non-breaking space keeps each number and its unit on one line.
-  const [typical, most, longest] = [median, p90, max].map((ms) => lasting(ms).replace(' ', '\u00a0'))
-  return `${grouped(often)} measurements: median ${typical}, p90 ${most}, max ${longest}`
+  const [typical, most, longest] = [median, p90, max].map((ms) => formatPreciseDuration(ms).replace(' ', '\u00a0'))
+  return `${formatThousands(often)} measurements: median ${typical}, p90 ${most}, max ${longest}`
 }
 
 export function metricsSection(report: ChaosReport): Markup | undefined {
@@ -130,14 +133,14 @@ export function faultList({ faults, failovers }: ChaosReport): Markup | undefine
   const measured = new Map(failovers.map(({ fault, what, ms }) => [`${fault} ${what}`, ms]))
   const after = (fault: number, what: FailoverKind): string => {
     const ms = measured.get(`${fault} ${what}`)
-    return ms === undefined ? '–' : lasting(ms)
+    return ms === undefined ? '–' : formatPreciseDuration(ms)
   }
   const rows = faults.slice(0, faultsMax).map(({ text, fromMs, toMs }, i) => {
-    const times = [clock(fromMs), toMs === null ? '–' : clock(toMs)]
+    const times = [formatElapsed(fromMs), toMs === null ? '–' : formatElapsed(toMs)]
     return [text, ...times, after(i, 'new leader'), after(i, 'next acknowledgement')]
   })
   const rest = faults.length - faultsMax
-  const more = rest > 0 && html`<p class="quiet">The other ${grouped(rest)} are in report.json.</p>`
+  const more = rest > 0 && html`<p class="quiet">The other ${formatThousands(rest)} are in report.json.</p>`
   const titles = ['Fault', 'From', 'To', 'New leaders', 'Writes resumed']
   return html`<details>
     <summary>${count(faults.length, 'fault')} in detail</summary>

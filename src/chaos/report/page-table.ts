@@ -1,7 +1,7 @@
 // The tables of `report.html`. On a phone each row of a wide table becomes a block, so every cell carries its column title. ARIA
 // roles keep it a table for screen readers.
 
-import { html, type Markup, type Part } from './markup.ts'
+import { html, type Markup, type MarkupValue } from './markup.ts'
 
 export interface Column {
   readonly title: string
@@ -10,7 +10,7 @@ export interface Column {
 }
 
 export interface PageCell {
-  readonly said: Part
+  readonly said: MarkupValue
   /** A CSS class that highlights a noteworthy value. */
   readonly className?: string
 }

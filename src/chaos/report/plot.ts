@@ -4,7 +4,7 @@ import type { ChaosReport, Timeline } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
 
 /** The horizontal extent of a chart's plot area in pixels, and the duration that it covers. */
-export interface Area {
+export interface PlotArea {
   readonly left: number
   readonly right: number
   readonly durationMs: number
@@ -14,7 +14,7 @@ export interface Area {
 export interface PanelInput {
   readonly report: ChaosReport
   readonly slices: Timeline
-  readonly area: Area
+  readonly area: PlotArea
   readonly y: number
 }
 
@@ -24,26 +24,26 @@ export interface Panel {
   readonly drawn: readonly Markup[]
 }
 
-export function xOf({ left, right, durationMs }: Area, ms: number): number {
+export function xOf({ left, right, durationMs }: PlotArea, ms: number): number {
   const share = durationMs > 0 ? Math.min(1, Math.max(0, ms / durationMs)) : 0
   return left + (right - left) * share
 }
 
 /** Rounds a coordinate to a tenth of a pixel. */
-export const digits = (value: number): number => Math.round(value * 10) / 10
+export const roundCoordinate = (value: number): number => Math.round(value * 10) / 10
 
 export function polyline(points: readonly (readonly [x: number, y: number])[]): string {
-  return points.map(([x, y], i) => `${i === 0 ? 'M' : 'L'}${digits(x)} ${digits(y)}`).join('')
+  return points.map(([x, y], i) => `${i === 0 ? 'M' : 'L'}${roundCoordinate(x)} ${roundCoordinate(y)}`).join('')
 }
 
 /** Draws rectangles as one path, which is much shorter than one element each. */
-export function boxes(
+export function rectanglesPath(
   list: readonly { readonly x: number; readonly y: number; width: number; height: number }[],
 ): string {
   return list
     .map(({ x, y, width, height }) => {
-      const [w, h] = [digits(width), digits(height)]
-      return `M${digits(x)} ${digits(y)}h${w}v${h}h-${w}z`
+      const [w, h] = [roundCoordinate(width), roundCoordinate(height)]
+      return `M${roundCoordinate(x)} ${roundCoordinate(y)}h${w}v${h}h-${w}z`
     })
     .join('')
 }
@@ -59,7 +59,7 @@ export function timeTicks(durationMs: number, most: number): number[] {
 }
 
 /** Formats an elapsed time: `0`, `5 s`, `1:30`, `1:05:00`. */
-export function clock(ms: number): string {
+export function formatElapsed(ms: number): string {
   if (ms === 0) return '0'
   if (ms < 60_000) return `${Number((ms / 1000).toFixed(1))} s`
   const seconds = Math.round(ms / 1000)
@@ -69,7 +69,10 @@ export function clock(ms: number): string {
 }
 
 export function line(className: string, x1: number, y1: number, x2: number, y2: number): Markup {
-  return html`<path class="${className}" d="M${digits(x1)} ${digits(y1)}L${digits(x2)} ${digits(y2)}" />`
+  return html`<path
+    class="${className}"
+    d="M${roundCoordinate(x1)} ${roundCoordinate(y1)}L${roundCoordinate(x2)} ${roundCoordinate(y2)}"
+  />`
 }
 
 export function label(
@@ -79,5 +82,5 @@ export function label(
 ): Markup {
   const classes = className !== undefined && html` class="${className}"`
   const anchor = at.anchor !== undefined && html` text-anchor="${at.anchor}"`
-  return html`<text x="${digits(at.x)}" y="${digits(at.y)}" ${classes}${anchor}>${text}</text>`
+  return html`<text x="${roundCoordinate(at.x)}" y="${roundCoordinate(at.y)}" ${classes}${anchor}>${text}</text>`
 }

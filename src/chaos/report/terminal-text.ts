@@ -27,7 +27,7 @@ export function wrapped(text: string, width: number, indent = ''): string[] {
   return [...lines, indent + line]
 }
 
-export function cut(text: string, width: number): string {
+export function truncateToWidth(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, Math.max(0, width - 1))}…`
 }
 

@@ -2,9 +2,9 @@
 
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { binned, distributionOf, sparkline } from './distribution.ts'
-import { aligned, cut, paintWith, printable, wrapped, type Paint } from './terminal-text.ts'
-import { groupAnomalies, placesShort, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, grouped, lasting, roughly, short } from './words.ts'
+import { aligned, truncateToWidth, paintWith, printable, wrapped, type Paint } from './terminal-text.ts'
+import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
+import { count, formatThousands, formatPreciseDuration, formatRoughDuration, formatCompactNumber } from './words.ts'
 
 export interface TextOptions {
   readonly colour: boolean
@@ -50,7 +50,7 @@ function ofRun(report: ChaosReport, width: number, paint: Paint): string[] {
     `${count(partitions, 'partition')} × ${count(replicas, 'replica')}`,
     `acks=${acks}`,
     `client ${client}`,
-    `${count(rounds, 'round')} in ${roughly(durationMs)}`,
+    `${count(rounds, 'round')} in ${formatRoughDuration(durationMs)}`,
   ]
   return [
     paint('bold', printable(scenario)),
@@ -64,9 +64,9 @@ const phaseHead = ['Phase', 'sent', 'acked', 'rejected', 'unknown', 'p50', 'p99'
 function ofPhases(phases: readonly Phase[], width: number, paint: Paint): string[] {
   if (phases.length === 0) return []
   const rows = (say: (value: number) => string) => [phaseHead, ...phases.map((phase) => phaseRow(phase, say))]
-  const exact = aligned(rows(grouped))
+  const exact = aligned(rows(formatThousands))
   const fits = exact.every((line) => line.length <= width)
-  const [head = '', ...lines] = fits ? exact : narrow(rows(short), width)
+  const [head = '', ...lines] = fits ? exact : narrow(rows(formatCompactNumber), width)
   const errors = phases.flatMap((phase) => errorsOf(phase, width))
   return [paint('bold', head), ...lines, ...errors.map((line) => paint('dim', line))]
 }
@@ -77,8 +77,8 @@ function phaseRow(phase: Phase, say: (value: number) => string): string[] {
   return [
     printable(name),
     ...[attempted, acknowledged, failed, indeterminate].map(say),
-    ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(lasting)),
-    lasting(unavailableMs),
+    ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(formatPreciseDuration)),
+    formatPreciseDuration(unavailableMs),
   ]
 }
 
@@ -87,11 +87,11 @@ function narrow(rows: readonly (readonly string[])[], width: number): string[] {
   const longest = Math.max(...aligned(rows).map((line) => line.length))
   const names = Math.max(...rows.map(([name = '']) => name.length))
   const room = Math.max(8, names - Math.max(0, longest - width))
-  return aligned(rows.map(([name = '', ...figures]) => [cut(name, room), ...figures]))
+  return aligned(rows.map(([name = '', ...figures]) => [truncateToWidth(name, room), ...figures]))
 }
 
 function errorsOf({ name, errors }: Phase, width: number): string[] {
-  const said = Object.entries(errors).map(([error, often]) => `${grouped(often)} × ${error}`)
+  const said = Object.entries(errors).map(([error, often]) => `${formatThousands(often)} × ${error}`)
   return said.length === 0 ? [] : wrapped(`${name}: ${said.join(', ')}`, width, '  ')
 }
 
@@ -117,8 +117,8 @@ function ofFailovers({ failovers }: ChaosReport, width: number, paint: Paint): s
     ['Failover and recovery', 'count', 'median', 'p90', 'max'],
     ...measured.map(({ kind, distribution: { count: often, median, p90, max } }) => [
       failoverKinds[kind],
-      grouped(often),
-      ...[median, p90, max].map(lasting),
+      formatThousands(often),
+      ...[median, p90, max].map(formatPreciseDuration),
     ]),
   ])
   const [head = '', ...lines] = rows
@@ -139,14 +139,15 @@ const recordsMax = 10
 
 function ofAnomaly(group: AnomalyGroup, width: number, paint: Paint): string[] {
   const { name, meaning, all, first, places } = group
-  const title = `${name} (${grouped(all.length)}) in ${placesShort(places)}`
+  const title = `${name} (${formatThousands(all.length)}) in ${summarizeLocations(places)}`
   const records = all.flatMap((anomaly) => anomaly.records)
   const named = records
     .slice(0, recordsMax)
     .map(({ partition, offset, value }) => `${partition}@${offset ?? '?'} ${value}`)
-  const more = (total: number, shown: number): string[] => (total > shown ? [`and ${grouped(total - shown)} more`] : [])
+  const more = (total: number, shown: number): string[] =>
+    total > shown ? [`and ${formatThousands(total - shown)} more`] : []
   return [
-    paint(['bold', 'red'], cut(printable(title), width)),
+    paint(['bold', 'red'], truncateToWidth(printable(title), width)),
     ...wrapped(meaning, width, '  '),
     ...all.slice(0, findingsMax).flatMap(({ text }) => wrapped(`– ${text}`, width, '  ')),
     ...more(all.length, findingsMax).map((text) => `  ${text}`),

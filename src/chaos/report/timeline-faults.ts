@@ -2,12 +2,12 @@
 
 import type { Fault } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
-import { boxes, clock, digits, label, line, xOf, type Area } from './plot.ts'
+import { rectanglesPath, formatElapsed, roundCoordinate, label, line, xOf, type PlotArea } from './plot.ts'
 
 /** These faults are instantaneous. The others last until they are repaired. */
 const momentary: ReadonlySet<Fault['kind']> = new Set(['corruption', 'command'])
 
-export function endOf({ kind, fromMs, toMs }: Fault, durationMs: number): number {
+export function faultEndMs({ kind, fromMs, toMs }: Fault, durationMs: number): number {
   return toMs ?? (momentary.has(kind) ? fromMs : durationMs)
 }
 
@@ -21,27 +21,27 @@ const roomMin = 22
 const stripHeight = 10
 
 /** Draws faults as background bands or, if there are very many, as marks in a strip at the top. */
-export function faultBands(faults: readonly Fault[], area: Area, extent: Extent): Markup[] {
+export function faultBands(faults: readonly Fault[], area: PlotArea, extent: Extent): Markup[] {
   const dense = isDense(faults, area)
   const { top } = extent
   const bottom = dense ? top : extent.bottom
   const from = dense ? top - stripHeight : top
   const bands = faults.map((fault) => {
     const x = xOf(area, fault.fromMs)
-    const width = Math.max(1, xOf(area, endOf(fault, area.durationMs)) - x)
-    const until = fault.toMs === null ? '' : ` to ${clock(fault.toMs)}`
-    const box = boxes([{ x, y: from, width, height: bottom - from }])
-    const when = `${clock(fault.fromMs)}${until}`
+    const width = Math.max(1, xOf(area, faultEndMs(fault, area.durationMs)) - x)
+    const until = fault.toMs === null ? '' : ` to ${formatElapsed(fault.toMs)}`
+    const box = rectanglesPath([{ x, y: from, width, height: bottom - from }])
+    const when = `${formatElapsed(fault.fromMs)}${until}`
     return html`<path class="${dense ? 'mark' : 'fault'}" d="${box}">
       <title>${fault.text}, ${when}</title>
     </path>`
   })
   if (dense) return [label('faults', { x: area.left - 8, y: top, anchor: 'end' }), ...bands]
-  const edges = [...new Set(faults.map(({ fromMs }) => digits(xOf(area, fromMs))))]
+  const edges = [...new Set(faults.map(({ fromMs }) => roundCoordinate(xOf(area, fromMs))))]
   return [...bands, ...edges.map((x) => line('fault-edge', x, top, x, bottom))]
 }
 
-function isDense(faults: readonly Fault[], { left, right }: Area): boolean {
+function isDense(faults: readonly Fault[], { left, right }: PlotArea): boolean {
   return faults.length * roomMin > right - left
 }
 
@@ -56,7 +56,7 @@ const characterWidth = 6.4
  */
 export function faultLabels(
   faults: readonly Fault[],
-  area: Area,
+  area: PlotArea,
 ): { readonly height: number; readonly drawn: Markup[] } {
   if (isDense(faults, area)) return { height: stripHeight + 2, drawn: [] }
   const endsAt = Array.from({ length: rowsMax }, () => -Infinity)

@@ -2,7 +2,7 @@
 
 import type { ChaosReport, DownSpan } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
-import { boxes, digits, label, xOf, type Area, type Panel, type PanelInput } from './plot.ts'
+import { rectanglesPath, roundCoordinate, label, xOf, type PlotArea, type Panel, type PanelInput } from './plot.ts'
 
 const titleHeight = 22
 const laneHeight = 20
@@ -28,13 +28,13 @@ interface Step {
   readonly partitions: number
 }
 
-function lane(report: ChaosReport, node: number, area: Area, y: number): Markup {
+function lane(report: ChaosReport, node: number, area: PlotArea, y: number): Markup {
   const steps = stepsOf(report, node, area)
   const most = Math.max(1, ...report.leaders.map(({ partitions }) => partitions))
   const byCount = [...Map.groupBy(steps, ({ partitions }) => partitions)]
   const filled = byCount.map(([partitions, list]) => {
-    const path = boxes(list.map(({ x, width }) => ({ x, y, width, height: laneHeight })))
-    const strength = digits(0.12 + (0.33 * partitions) / most)
+    const path = rectanglesPath(list.map(({ x, width }) => ({ x, y, width, height: laneHeight })))
+    const strength = roundCoordinate(0.12 + (0.33 * partitions) / most)
     return html`<path class="led" opacity="${strength}" d="${path}" />`
   })
   const numbers = steps
@@ -48,17 +48,17 @@ function lane(report: ChaosReport, node: number, area: Area, y: number): Markup 
   return html`${label(name, { x: area.left - 8, y: y + 14, anchor: 'end' })}${down}${filled}${numbers}`
 }
 
-function downBar({ fromMs, toMs, how }: DownSpan, area: Area, y: number): Markup {
+function downBar({ fromMs, toMs, how }: DownSpan, area: PlotArea, y: number): Markup {
   const x = xOf(area, fromMs)
   const width = Math.max(pixel, xOf(area, toMs ?? area.durationMs) - x)
-  const box = boxes([{ x, y, width, height: laneHeight }])
+  const box = rectanglesPath([{ x, y, width, height: laneHeight }])
   const at = { x: x + width / 2, y: y + 14, anchor: 'middle' } as const
   const said = width > 10 + 7 * how.length && label(how, at, 'on-down')
   return html`<path class="down" d="${box}"><title>${how}</title></path>${said}`
 }
 
 /** Samples the node's leader count at each column of the chart, and merges equal neighbours into one step. */
-function stepsOf({ leaders }: ChaosReport, node: number, area: Area): Step[] {
+function stepsOf({ leaders }: ChaosReport, node: number, area: PlotArea): Step[] {
   const spans = leaders.filter((span) => span.node === node)
   const columns = Math.floor((area.right - area.left) / pixel)
   const steps: { x: number; width: number; partitions: number }[] = []

@@ -4,21 +4,21 @@ import type { ChaosReport, Timeline } from '../report-data.ts'
 import { niceCeiling } from './distribution.ts'
 import { html, type Markup } from './markup.ts'
 import {
-  boxes,
-  clock,
-  digits,
+  rectanglesPath,
+  formatElapsed,
+  roundCoordinate,
   label,
   line,
   polyline,
   timeTicks,
   xOf,
-  type Area,
+  type PlotArea,
   type Panel,
   type PanelInput,
 } from './plot.ts'
 import { faultBands, faultLabels } from './timeline-faults.ts'
 import { lanes } from './timeline-lanes.ts'
-import { lasting, short } from './words.ts'
+import { formatPreciseDuration, formatCompactNumber } from './words.ts'
 
 const titleHeight = 22
 const gap = 16
@@ -26,8 +26,8 @@ const gap = 16
 export function timelineSvg(report: ChaosReport, width: number, className: string): Markup {
   const { durationMs, timeline } = report
   const left = width > 600 ? 56 : 52
-  const area: Area = { left, right: width - 1, durationMs }
-  const slices = merged(timeline, Math.max(1, Math.floor((area.right - left) / 3)))
+  const area: PlotArea = { left, right: width - 1, durationMs }
+  const slices = mergeTimelineSlices(timeline, Math.max(1, Math.floor((area.right - left) / 3)))
   const labels = faultLabels(report.faults, area)
   const top = labels.height
   let y = top + 4
@@ -41,12 +41,12 @@ export function timelineSvg(report: ChaosReport, width: number, className: strin
   const ticks = timeTicks(durationMs, width > 600 ? 12 : 5).map((ms) => {
     const x = xOf(area, ms)
     const anchor = x > area.right - 14 ? 'end' : 'middle'
-    const text = label(clock(ms), { x, y: bottom + 18, anchor })
+    const text = label(formatElapsed(ms), { x, y: bottom + 18, anchor })
     return html`${line('grid', x, bottom, x, bottom + 5)}${text}`
   })
   return html`<svg
     class="${className}"
-    viewBox="0 0 ${width} ${digits(bottom + 24)}"
+    viewBox="0 0 ${width} ${roundCoordinate(bottom + 24)}"
     role="img"
     aria-label="${described(report)}"
   >
@@ -58,10 +58,10 @@ export function timelineSvg(report: ChaosReport, width: number, className: strin
 /** The chart's text alternative for screen readers. The tables give the details. */
 function described({ durationMs, faults, phases }: ChaosReport): string {
   const longest = Math.max(0, ...phases.map(({ unavailableMs }) => unavailableMs))
-  const told = faults.slice(0, 12).map(({ text, fromMs }) => `${text} at ${clock(fromMs)}`)
+  const told = faults.slice(0, 12).map(({ text, fromMs }) => `${text} at ${formatElapsed(fromMs)}`)
   const more = faults.length > 12 ? ` and ${faults.length - 12} more` : ''
   const during = faults.length === 0 ? 'No faults.' : `Faults: ${told.join(', ')}${more}.`
-  return `Timeline of ${lasting(durationMs)}. ${during} Longest time without an acknowledgement: ${lasting(longest)}.`
+  return `Timeline of ${formatPreciseDuration(durationMs)}. ${during} Longest time without an acknowledgement: ${formatPreciseDuration(longest)}.`
 }
 
 /** The average number of records that a slice needs to show more than noise. */
@@ -69,7 +69,7 @@ const recordsPerSlice = 50
 const slicesMin = 80
 
 /** Merges adjacent slices until there are at most `most`, with enough records in each for a smooth curve. */
-export function merged(timeline: Timeline, most: number): Timeline {
+export function mergeTimelineSlices(timeline: Timeline, most: number): Timeline {
   const { everyMs, acknowledged, failed, latencyP99Ms } = timeline
   const { length } = acknowledged
   const total = acknowledged.reduce((sum, value) => sum + value, 0)
@@ -107,9 +107,9 @@ function throughput({ slices, area, y }: PanelInput): Panel {
       label('Acknowledged records per second', { x: area.left, y: y + 12 }, 'title'),
       ...[top, top / 2, 0].map((rate) => {
         const at = to - ((to - from) * rate) / top
-        return axisLine(area, at, short(rate))
+        return axisLine(area, at, formatCompactNumber(rate))
       }),
-      html`<path class="area" d="${curve}L${digits(last[0])} ${to}L${digits(first[0])} ${to}z" />`,
+      html`<path class="area" d="${curve}L${roundCoordinate(last[0])} ${to}L${roundCoordinate(first[0])} ${to}z" />`,
       html`<path class="curve" d="${curve}" />`,
     ],
   }
@@ -132,9 +132,9 @@ function failures({ slices, area, y }: PanelInput): Panel {
     height: titleHeight + 36,
     drawn: [
       label('Rejected, or outcome unknown', { x: area.left, y: y + 12 }, 'title'),
-      axisLine(area, from, short(most)),
+      axisLine(area, from, formatCompactNumber(most)),
       axisLine(area, to, '0'),
-      html`<path class="errors" d="${boxes(bars)}" />`,
+      html`<path class="errors" d="${rectanglesPath(bars)}" />`,
     ],
   }
 }
@@ -180,7 +180,7 @@ function runs(values: readonly (number | null)[]): (readonly [at: number, value:
   return found
 }
 
-export function axisLine(area: Area, y: number, text: string): Markup {
+export function axisLine(area: PlotArea, y: number, text: string): Markup {
   const at = { x: area.left - 8, y: y + 4, anchor: 'end' } as const
   return html`${line('grid', area.left, y, area.right, y)}${label(text, at)}`
 }

@@ -3,7 +3,7 @@
 import type { AnomalyName } from '../history/anomaly.ts'
 import type { Findings, ReportedAnomaly } from '../report-data.ts'
 import { anomalyMeanings } from './anomaly-meanings.ts'
-import { count, grouped, enumerated, times } from './words.ts'
+import { count, formatThousands, joinWithAnd, times } from './words.ts'
 
 /** All anomalies with the same name, in the order in which they were found. */
 export interface AnomalyGroup {
@@ -58,14 +58,14 @@ export function anomalySentences({ anomalies }: Findings): string[] {
       .slice(0, namesMax)
       .map(
         ({ name, meaning, first, all, places }) =>
-          `${name}, ${times(all.length)}, in ${placesShort(places)}: ${meaning} ` +
+          `${name}, ${times(all.length)}, in ${summarizeLocations(places)}: ${meaning} ` +
           `${all.length === 1 ? 'Found' : 'First occurrence'}: ${first.text}.`,
       ),
-    ...(rest.length > 0 ? [`Also found: ${enumerated(rest)}.`] : []),
+    ...(rest.length > 0 ? [`Also found: ${joinWithAnd(rest)}.`] : []),
   ]
 }
 
-export function placesShort(places: readonly string[], most = 3): string {
-  if (places.length <= most) return enumerated(places)
-  return `${places.slice(0, most).join(', ')} and ${grouped(places.length - most)} more`
+export function summarizeLocations(places: readonly string[], most = 3): string {
+  if (places.length <= most) return joinWithAnd(places)
+  return `${places.slice(0, most).join(', ')} and ${formatThousands(places.length - most)} more`
 }

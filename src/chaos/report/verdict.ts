@@ -3,8 +3,8 @@
 
 import type { Findings, Totals, ChaosVerdict } from '../report-data.ts'
 import { anomalySentences, headlineOfAnomalies } from './verdict-anomalies.ts'
-import { faultsDone } from './fault-words.ts'
-import { count, grouped, enumerated, lasting } from './words.ts'
+import { describeInjectedFaults } from './fault-words.ts'
+import { count, formatThousands, joinWithAnd, formatPreciseDuration } from './words.ts'
 
 export function chaosVerdict(findings: Findings): ChaosVerdict {
   const failure = failureOf(findings)
@@ -27,7 +27,7 @@ function goodHeadline({ failovers, pipeline }: Findings): string {
   if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
   if (behind.length === 0) return 'Nothing was lost.'
-  const most = lasting(Math.max(...behind.map(({ ms }) => ms)))
+  const most = formatPreciseDuration(Math.max(...behind.map(({ ms }) => ms)))
   return `Everything was restored except the records of the last ${most}.`
 }
 
@@ -78,7 +78,7 @@ function doubtOf(findings: Findings): Reason | undefined {
 }
 
 function interruption({ rounds, repeat }: Findings, text: string): string[] {
-  return [`${text} ${grouped(rounds)} of ${count(repeat, 'round')} ${be(rounds)} complete.`]
+  return [`${text} ${formatThousands(rounds)} of ${count(repeat, 'round')} ${be(rounds)} complete.`]
 }
 
 /** Whether a pass would mean anything: records were acknowledged, and the checks' client read the entire log. */
@@ -96,7 +96,7 @@ function ofPipeline({ pipeline, anomalies }: Findings): string[] {
   if (pipeline === undefined) return []
   const { committed, aborted, workersKilled, zombies, checked } = pipeline
   const work =
-    `The pipeline committed ${count(committed, 'transaction')} and aborted ${grouped(aborted)}, while ` +
+    `The pipeline committed ${count(committed, 'transaction')} and aborted ${formatThousands(aborted)}, while ` +
     `${count(workersKilled, 'worker')} ${be(workersKilled)} killed and ${count(zombies, 'zombie')} ${be(zombies)} resumed.`
   if (checked === null) return [work]
   const exactly = anomalies.length === 0 ? ', exactly one for each' : ''
@@ -109,7 +109,7 @@ function ofPipeline({ pipeline, anomalies }: Findings): string[] {
 function ofAcknowledged(findings: Findings): string {
   const { totals, faults, anomalies } = findings
   if (totals.attempted === 0) return 'No record was sent.'
-  const during = faultsDone(faults)
+  const during = describeInjectedFaults(faults)
   const acknowledged =
     (totals.acknowledged === 0
       ? `None of ${count(totals.attempted, 'record')} was acknowledged`
@@ -130,9 +130,9 @@ function howOften({ duplicated, reordered }: Totals): string {
   if (duplicated + reordered === 0) return ', once and in order'
   const said = [
     ...(duplicated > 0 ? [count(duplicated, 'duplicate')] : []),
-    ...(reordered > 0 ? [`${grouped(reordered)} out of order`] : []),
+    ...(reordered > 0 ? [`${formatThousands(reordered)} out of order`] : []),
   ]
-  return `, with ${enumerated(said)} because the producer is not idempotent`
+  return `, with ${joinWithAnd(said)} because the producer is not idempotent`
 }
 
 /** The sentences about unacknowledged records: those with an unknown outcome and the rejected ones. */
@@ -142,7 +142,7 @@ function ofOthers(findings: Findings): string[] {
   const read = isProven(findings)
   const sentences: string[] = []
   if (indeterminate > 0) {
-    const whose = indeterminate === 1 ? 'one more record' : `${grouped(indeterminate)} more records`
+    const whose = indeterminate === 1 ? 'one more record' : `${formatThousands(indeterminate)} more records`
     const found = read ? `; ${foundOf(totals)} (either outcome is correct)` : ''
     sentences.push(`The client never learned the outcome of ${whose}${found}.`)
   }
@@ -155,7 +155,7 @@ function ofOthers(findings: Findings): string[] {
 
 function foundOf({ indeterminate, indeterminateFound: found }: Totals): string {
   if (indeterminate === 1) return found === 1 ? 'it was written' : 'it was not written'
-  return found === 0 ? 'none of them was written' : `${grouped(found)} of them ${be(found)} written`
+  return found === 0 ? 'none of them was written' : `${formatThousands(found)} of them ${be(found)} written`
 }
 
 function ofReaders({ readBack }: Findings): string[] {
@@ -164,7 +164,7 @@ function ofReaders({ readBack }: Findings): string[] {
   const without = readBack.filter(({ result }) => result === 'skipped' || result === 'failed')
   return [
     ...(first?.result === 'equal' && same.length > 0
-      ? [`${enumerated(same)} read the same log, record by record.`]
+      ? [`${joinWithAnd(same)} read the same log, record by record.`]
       : []),
     ...without.map(({ client, text }) => `The log was not read back with ${client}: ${text}`),
   ]

@@ -1,28 +1,28 @@
 // Formats numbers, counts and durations for the report's sentences.
 
 /** Formats an integer with thousands separators: `18,000`. */
-export function grouped(value: number): string {
+export function formatThousands(value: number): string {
   return value.toLocaleString('en-GB', { maximumFractionDigits: 0 })
 }
 
 /** `1 record`, `18,000 records`. */
 export function count(value: number, one: string, many = `${one}s`): string {
-  return `${grouped(value)} ${value === 1 ? one : many}`
+  return `${formatThousands(value)} ${value === 1 ? one : many}`
 }
 
 /** `once`, `twice`, `20 times`. */
 export function times(value: number): string {
-  return value === 1 ? 'once' : value === 2 ? 'twice' : `${grouped(value)} times`
+  return value === 1 ? 'once' : value === 2 ? 'twice' : `${formatThousands(value)} times`
 }
 
 /** `a, b and c`. */
-export function enumerated(items: readonly string[]): string {
+export function joinWithAnd(items: readonly string[]): string {
   if (items.length <= 1) return items[0] ?? ''
   return `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
 }
 
 /** Formats a duration with two or three significant digits: `0.4 ms`, `23 ms`, `1.35 s`, `12.4 s`, `3 min 20 s`. */
-export function lasting(ms: number): string {
+export function formatPreciseDuration(ms: number): string {
   if (ms < 9.95) return `${Number(ms.toFixed(1))} ms`
   if (ms < 999.5) return `${Math.round(ms)} ms`
   const seconds = ms / 1000
@@ -35,8 +35,8 @@ export function lasting(ms: number): string {
 }
 
 /** Formats a run's duration with less precision: `8.4 s`, `32 s`, `3 min 20 s`. */
-export function roughly(ms: number): string {
-  if (ms < 1_000 || ms >= 99_500) return lasting(ms)
+export function formatRoughDuration(ms: number): string {
+  if (ms < 1_000 || ms >= 99_500) return formatPreciseDuration(ms)
   return `${Number((ms / 1000).toFixed(ms < 9_950 ? 1 : 0))} s`
 }
 
@@ -45,7 +45,7 @@ function pair(large: number, largeUnit: string, small: number, smallUnit: string
 }
 
 /** Formats a number compactly for charts: `950`, `12.3k`, `1.2M`. */
-export function short(value: number): string {
+export function formatCompactNumber(value: number): string {
   if (value < 999.5) return String(Math.round(value))
   if (value < 999_500) return `${figures(value / 1e3)}k`
   if (value < 999.5e6) return `${figures(value / 1e6)}M`

@@ -1,9 +1,9 @@
 // The fault of the scaling scenarios: a node dies while replicas move.
 
-import type { Stage } from '../stage.ts'
+import type { ScenarioStage } from '../stage.ts'
 
 /** Kills one of the nodes at a random step of the moves that have just begun, and restarts it. */
-export async function killDuringMoves(stage: Stage, nodes = stage.ids): Promise<void> {
+export async function killDuringMoves(stage: ScenarioStage, nodes = stage.ids): Promise<void> {
   const node = stage.chance.pick(nodes)
   await stage.rest(stage.chance.between(0, 60))
   await stage.operator.noteMoves()
@@ -13,8 +13,8 @@ export async function killDuringMoves(stage: Stage, nodes = stage.ids): Promise<
 }
 
 /** As `killDuringMoves`; resolves when the moves have finished and all replicas are in sync. */
-export async function finishDespiteKill(stage: Stage): Promise<void> {
+export async function finishDespiteKill(stage: ScenarioStage): Promise<void> {
   await killDuringMoves(stage)
   await stage.operator.finishMoves()
-  await stage.whole()
+  await stage.waitForFullIsr()
 }

@@ -8,18 +8,18 @@ import type { Cluster } from '../../client/cluster.ts'
 import { withClusterAt } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'
 import type { ChaosOptions } from '../options.ts'
-import type { OwnCluster } from '../own-cluster.ts'
+import type { LocalChaosCluster } from '../own-cluster.ts'
 import { CommandProcess } from '../processes/command-process.ts'
 import { count } from '../report/words.ts'
-import { NotRecovered, type StageParts } from '../stage.ts'
+import { NotRecovered, type ScenarioStageParts } from '../stage.ts'
 import { kafkaAddresses } from '../subject.ts'
 
 const WAIT = ['--wait-seconds', '120']
 
-export interface OperatorParts extends Pick<StageParts, 'monitor' | 'journal' | 'view' | 'stopping'> {
+export interface OperatorParts extends Pick<ScenarioStageParts, 'monitor' | 'journal' | 'view' | 'stopping'> {
   readonly env: ClientEnv
   readonly options: ChaosOptions
-  readonly subject: OwnCluster
+  readonly subject: LocalChaosCluster
 }
 
 export class Operator {

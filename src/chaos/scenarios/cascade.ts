@@ -1,6 +1,6 @@
 // Kills the nodes one by one until none is left, producing after each kill, and then restarts them all.
 
-import { everythingAcknowledged, goesOn, nothingAcknowledged } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue, nothingAcknowledged } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 const SEND_MS = 1_000
@@ -19,11 +19,11 @@ export const cascade: Scenario = {
     for (const [i, node] of stage.shuffled().entries()) {
       const left = all - i - 1
       await stage.break('kill', node)
-      const expected = left >= stage.majority ? goesOn : nothingAcknowledged
+      const expected = left >= stage.majority ? writesContinue : nothingAcknowledged
       await stage.phase(`${left} of ${all} nodes up`, expected, send)
     }
     await stage.mend()
-    await stage.whole()
+    await stage.waitForFullIsr()
     await stage.phase('all nodes restarted', everythingAcknowledged, send)
   },
 }

@@ -1,6 +1,6 @@
 // Corrupts a node's files, first while it runs and then while it is down.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const corruption: Scenario = {
@@ -11,17 +11,17 @@ export const corruption: Scenario = {
   roundMs: 12_000,
   async run(stage) {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(3_000))
-    const [node = 1] = stage.unlucky
-    await stage.phase('running node corrupted', goesOn, async () => {
+    const [node = 1] = stage.corruptibleNodes
+    await stage.phase('running node corrupted', writesContinue, async () => {
       await stage.break('rot', node)
       await stage.rest(500)
       await stage.readEverything()
     })
-    await stage.phase('killed node corrupted', goesOn, async () => {
+    await stage.phase('killed node corrupted', writesContinue, async () => {
       await stage.break('corrupt', node)
       await stage.rest(1_000)
       await stage.mend(node)
-      await stage.whole()
+      await stage.waitForFullIsr()
       await stage.readEverything()
     })
   },

@@ -1,9 +1,9 @@
 // Destroys the whole cluster with all its disks, and restores its backup into a new cluster.
 
-import { BEHIND_MS_MAX } from '../disaster/disaster.ts'
+import { BACKUP_LAG_MS_MAX } from '../disaster/disaster.ts'
 import type { Expectation } from '../expectations.ts'
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
-import { lasting } from '../report/words.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
+import { formatPreciseDuration } from '../report/words.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const disaster: Scenario = {
@@ -14,24 +14,27 @@ export const disaster: Scenario = {
   roundMs: 25_000,
   async run(stage) {
     const { disaster: ours } = stage
-    await stage.phase('first backup', goesOn, () => ours.backUp())
+    await stage.phase('first backup', writesContinue, () => ours.backUp())
     let behindMs = 0
     await stage.phase(
       'destroyed',
       closeBehind(() => behindMs),
       async () => {
         await stage.rest(stage.chance.between(2_000, 9_000))
-        behindMs = await ours.strike(stage)
+        behindMs = await ours.destroyCluster(stage)
       },
     )
     await stage.phase('restored', everythingAcknowledged, () => ours.restore(stage))
-    await stage.phase('load resumed', goesOn, () => stage.rest(2_000))
+    await stage.phase('load resumed', writesContinue, () => stage.rest(2_000))
   },
 }
 
 function closeBehind(behindMs: () => number): Expectation {
   return {
-    text: `The backup contains everything except the last ${BEHIND_MS_MAX / 1000} s.`,
-    judge: () => (behindMs() <= BEHIND_MS_MAX ? undefined : `The backup was missing the last ${lasting(behindMs())}.`),
+    text: `The backup contains everything except the last ${BACKUP_LAG_MS_MAX / 1000} s.`,
+    judge: () =>
+      behindMs() <= BACKUP_LAG_MS_MAX
+        ? undefined
+        : `The backup was missing the last ${formatPreciseDuration(behindMs())}.`,
   }
 }

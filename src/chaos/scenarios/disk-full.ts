@@ -1,6 +1,6 @@
 // Fills the disk of the node that leads the most partitions.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const diskFull: Scenario = {
@@ -13,13 +13,13 @@ export const diskFull: Scenario = {
   async run(stage) {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_500))
     const leader = stage.busiest()
-    await stage.phase('disk full', goesOn, async () => {
+    await stage.phase('disk full', writesContinue, async () => {
       await stage.break('fill-disk', leader)
       await stage.rest(4_000)
     })
-    await stage.phase('disk space freed', goesOn, async () => {
+    await stage.phase('disk space freed', writesContinue, async () => {
       await stage.mend(leader)
-      await stage.whole()
+      await stage.waitForFullIsr()
       await stage.rest(1_000)
     })
   },

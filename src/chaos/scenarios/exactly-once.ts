@@ -1,6 +1,6 @@
 // Nodes and workers are killed under a transactional pipeline, and a worker returns as a zombie.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const exactlyOnce: Scenario = {
@@ -22,14 +22,14 @@ export const exactlyOnce: Scenario = {
         pipeline.killWorker(anyWorker())
         await goOn()
       })
-      await stage.phase('node killed', goesOn, async () => {
+      await stage.phase('node killed', writesContinue, async () => {
         if (chance.chance(0.5)) pipeline.killWorker(anyWorker())
         await stage.break('kill', node)
         await goOn()
       })
-      await stage.phase('node restarted', goesOn, async () => {
+      await stage.phase('node restarted', writesContinue, async () => {
         await stage.mend(node)
-        await stage.whole()
+        await stage.waitForFullIsr()
       })
     }
     await stage.phase('zombie worker', everythingAcknowledged, async () => {

@@ -1,9 +1,9 @@
 // A single node grows to `--nodes` nodes and then by two more, with a kill during each change.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { finishDespiteKill } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
-import type { Stage } from '../stage.ts'
+import type { ScenarioStage } from '../stage.ts'
 
 export const grow: Scenario = {
   name: 'grow',
@@ -13,7 +13,7 @@ export const grow: Scenario = {
   async run(stage) {
     const { operator } = stage
     const { nodes, replicas } = operator.options
-    if (stage.ids.length > 1) await stage.phase('back to one node', goesOn, () => shrinkToOne(stage))
+    if (stage.ids.length > 1) await stage.phase('back to one node', writesContinue, () => shrinkToOne(stage))
     await stage.phase('one node', everythingAcknowledged, () => stage.rest(1_000))
     // A partition that still has one replica waits for the killed node.
     await stage.phase(`growing to ${nodes} nodes`, everythingAcknowledged, async () => {
@@ -21,7 +21,7 @@ export const grow: Scenario = {
       await operator.beginReplicationFactor(replicas)
       await finishDespiteKill(stage)
     })
-    await stage.phase(`growing to ${nodes + EXTRA_NODES} nodes`, goesOn, async () => {
+    await stage.phase(`growing to ${nodes + EXTRA_NODES} nodes`, writesContinue, async () => {
       await operator.growTo(nodes + EXTRA_NODES)
       await operator.beginBalance()
       await finishDespiteKill(stage)
@@ -29,7 +29,7 @@ export const grow: Scenario = {
   },
 }
 
-async function shrinkToOne(stage: Stage): Promise<void> {
+async function shrinkToOne(stage: ScenarioStage): Promise<void> {
   await stage.operator.beginReplicationFactor(1)
   await stage.operator.finishMoves()
   for (const node of stage.shuffled().slice(1)) await stage.operator.remove(node)

@@ -1,6 +1,6 @@
 // Load without faults, for a cluster that the run must not touch or into which someone else injects faults.
 
-import { goesOn } from '../expectations.ts'
+import { writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const load: Scenario = {
@@ -8,5 +8,5 @@ export const load: Scenario = {
   what: 'Produces records without injecting faults.',
   lasts: true,
   roundMs: 10_000,
-  run: (stage, roundMs) => stage.phase('load', goesOn, () => stage.rest(roundMs)),
+  run: (stage, roundMs) => stage.phase('load', writesContinue, () => stage.rest(roundMs)),
 }

@@ -2,10 +2,10 @@
 // Repairs also come in random order. The seed determines everything.
 
 import type { Prng } from '../../env/sim/prng.ts'
-import type { BreakageName } from '../breakages.ts'
-import { everythingAcknowledged, goesOn, mayWait } from '../expectations.ts'
+import type { NodeFaultName } from '../breakages.ts'
+import { everythingAcknowledged, writesContinue, writesMayStall } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
-import type { Stage } from '../stage.ts'
+import type { ScenarioStage } from '../stage.ts'
 
 /** The length of one period of faults. Between periods, all faults are repaired and the cluster must work. */
 const SPELL_MS = 15_000
@@ -24,12 +24,12 @@ export const mixed: Scenario = {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
     while (stage.elapsedMs < endMs) {
       const spellEndMs = Math.min(endMs, stage.elapsedMs + SPELL_MS)
-      await stage.phase('random faults', mayWait, async () => {
+      await stage.phase('random faults', writesMayStall, async () => {
         while (stage.elapsedMs < spellEndMs) await oneStep(stage)
       })
-      await stage.phase('recovery', goesOn, async () => {
+      await stage.phase('recovery', writesContinue, async () => {
         await stage.mend()
-        await stage.whole()
+        await stage.waitForFullIsr()
         await stage.rest(1_000)
       })
     }
@@ -37,7 +37,7 @@ export const mixed: Scenario = {
 }
 
 /** Injects or repairs one fault. */
-async function oneStep(stage: Stage): Promise<void> {
+async function oneStep(stage: ScenarioStage): Promise<void> {
   const { chance, ids, broken } = stage
   const intact = ids.filter((id) => !broken.includes(id))
   const minority = ids.length - stage.majority
@@ -46,7 +46,7 @@ async function oneStep(stage: Stage): Promise<void> {
   if (broken.length > 0 && (broken.length >= most || chance.chance(0.5))) {
     const node = chance.pick(broken)
     // Without a majority, a restarted node serves only after others are repaired too, so do not wait for it.
-    if (broken.length - 1 > minority) stage.launch(node)
+    if (broken.length - 1 > minority) stage.restartInBackground(node)
     else await stage.mend(node)
   } else if (intact.length > 0) {
     const node = chance.pick(intact)
@@ -55,8 +55,8 @@ async function oneStep(stage: Stage): Promise<void> {
   await stage.rest(chance.between(50, 1_800))
 }
 
-function breakageFor(stage: Stage, node: number, chance: Prng): BreakageName {
-  const damaged: readonly BreakageName[] = stage.unlucky.includes(node) ? ['corrupt', 'rot'] : []
-  const full: readonly BreakageName[] = stage.hasSmallDisks ? ['fill-disk'] : []
+function breakageFor(stage: ScenarioStage, node: number, chance: Prng): NodeFaultName {
+  const damaged: readonly NodeFaultName[] = stage.corruptibleNodes.includes(node) ? ['corrupt', 'rot'] : []
+  const full: readonly NodeFaultName[] = stage.hasSmallDisks ? ['fill-disk'] : []
   return chance.pick([...usual, ...damaged, ...full])
 }

@@ -1,6 +1,6 @@
 // Isolates the busiest leader from its peers, in both directions and then in each one alone. Clients can still reach it.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 const cuts = { 'cut-off': 'leader isolated', mute: 'outbound blocked', deafen: 'inbound blocked' } as const
@@ -14,13 +14,13 @@ export const networkSplit: Scenario = {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
     for (const how of ['cut-off', 'mute', 'deafen'] as const) {
       const leader = stage.busiest()
-      await stage.phase(cuts[how], goesOn, async () => {
+      await stage.phase(cuts[how], writesContinue, async () => {
         await stage.break(how, leader)
         await stage.rest(stage.chance.between(2_000, 3_000))
       })
-      await stage.phase('network restored', goesOn, async () => {
+      await stage.phase('network restored', writesContinue, async () => {
         await stage.mend(leader)
-        await stage.whole()
+        await stage.waitForFullIsr()
         await stage.rest(500)
       })
     }

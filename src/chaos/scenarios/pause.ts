@@ -1,6 +1,6 @@
 // Pauses the busiest leader, which later resumes without knowing that it has lost leadership.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const pause: Scenario = {
@@ -10,13 +10,13 @@ export const pause: Scenario = {
   async run(stage) {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
     const leader = stage.busiest()
-    await stage.phase('leader paused', goesOn, async () => {
+    await stage.phase('leader paused', writesContinue, async () => {
       await stage.break('pause', leader)
       await stage.rest(stage.chance.between(2_500, 4_000))
     })
-    await stage.phase('node resumed', goesOn, async () => {
+    await stage.phase('node resumed', writesContinue, async () => {
       await stage.mend(leader)
-      await stage.whole()
+      await stage.waitForFullIsr()
       await stage.rest(1_000)
     })
   },

@@ -1,9 +1,9 @@
 // Moves every partition to random nodes and kills a node meanwhile. Then repeats this with targets that change mid-move.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { finishDespiteKill } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
-import type { Stage } from '../stage.ts'
+import type { ScenarioStage } from '../stage.ts'
 
 export const reassignScenario: Scenario = {
   name: 'reassign',
@@ -12,11 +12,11 @@ export const reassignScenario: Scenario = {
   roundMs: 9_000,
   async run(stage) {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
-    await stage.phase('partitions moved', goesOn, async () => {
+    await stage.phase('partitions moved', writesContinue, async () => {
       await beginRandomMoves(stage)
       await finishDespiteKill(stage)
     })
-    await stage.phase('targets changed', goesOn, async () => {
+    await stage.phase('targets changed', writesContinue, async () => {
       await beginRandomMoves(stage)
       await stage.rest(stage.chance.between(0, 100))
       await beginRandomMoves(stage)
@@ -25,7 +25,7 @@ export const reassignScenario: Scenario = {
   },
 }
 
-function beginRandomMoves(stage: Stage): Promise<void> {
+function beginRandomMoves(stage: ScenarioStage): Promise<void> {
   const { partitions, replicas } = stage.operator.options
   const targets = Array.from({ length: partitions }, () => stage.shuffled().slice(0, replicas))
   return stage.operator.beginReassignment(targets)

@@ -1,6 +1,6 @@
 // Kills nodes again shortly after they restart: during startup, during an election or while they catch up.
 
-import { goesOn, mayWait } from '../expectations.ts'
+import { writesContinue, writesMayStall } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 const KILLS = 14
@@ -10,18 +10,18 @@ export const restartStorm: Scenario = {
   what: 'Kills nodes repeatedly at short intervals, including while they start or catch up.',
   roundMs: 14_000,
   async run(stage) {
-    await stage.phase('storm', mayWait, async () => {
+    await stage.phase('storm', writesMayStall, async () => {
       for (let i = 0; i < KILLS; i++) {
         const node = stage.chance.pick(stage.ids)
         await stage.break('kill', node)
         await stage.rest(stage.chance.between(20, 300))
-        stage.launch(node)
+        stage.restartInBackground(node)
         await stage.rest(stage.chance.between(50, 900))
       }
     })
-    await stage.phase('recovery', goesOn, async () => {
+    await stage.phase('recovery', writesContinue, async () => {
       await stage.mend()
-      await stage.whole()
+      await stage.waitForFullIsr()
       await stage.rest(1_500)
     })
   },

@@ -1,6 +1,6 @@
 // A rolling restart, first with graceful shutdowns as in an upgrade, and then with SIGKILL.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
 const AWAY_MS = 700
@@ -13,12 +13,12 @@ export const rolling: Scenario = {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
     for (const how of ['stop', 'kill'] as const) {
       const name = how === 'stop' ? 'each stopped in turn' : 'each killed in turn'
-      await stage.phase(name, goesOn, async () => {
+      await stage.phase(name, writesContinue, async () => {
         for (const node of stage.shuffled()) {
           await stage.break(how, node)
           await stage.rest(AWAY_MS)
           await stage.mend(node)
-          await stage.whole()
+          await stage.waitForFullIsr()
         }
       })
     }

@@ -1,7 +1,7 @@
 // Removes the two oldest nodes, which leaves `--nodes` nodes. Two new ones join before each later round, so the original nodes are
 // eventually replaced.
 
-import { everythingAcknowledged, goesOn } from '../expectations.ts'
+import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killDuringMoves } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
 
@@ -16,16 +16,16 @@ export const shrink: Scenario = {
       await operator.growTo(operator.options.nodes + EXTRA_NODES)
       await stage.rest(1_000)
     })
-    await stage.phase('running node removed', goesOn, async () => {
+    await stage.phase('running node removed', writesContinue, async () => {
       const [oldest, ...others] = stage.ids
       await operator.remove(oldest!, () => killDuringMoves(stage, others))
-      await stage.whole()
+      await stage.waitForFullIsr()
     })
-    await stage.phase('dead node removed', goesOn, async () => {
+    await stage.phase('dead node removed', writesContinue, async () => {
       const oldest = stage.ids[0]!
       await stage.break('kill', oldest)
       await operator.remove(oldest)
-      await stage.whole()
+      await stage.waitForFullIsr()
     })
   },
 }

@@ -3,18 +3,18 @@
 import type { Command } from 'commander'
 import { idOfBase, listBases } from '../../backup/bases.ts'
 import { MissingChunk } from '../../backup/chain.ts'
-import { folderOf } from '../../backup/names.ts'
+import { backupFolderOf } from '../../backup/names.ts'
 import { isBackupDamage } from '../../backup/object-end.ts'
 import { OpenBackup } from '../../backup/open-backup.ts'
 import { Failure } from '../../base/failure.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { CheckedStore } from '../../objects/checked-store.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
-import type { BackupNamed, BackupWorld } from './backup-options.ts'
-import { timeMs } from '../connect/cluster-access.ts'
+import type { NamedBackupOptions, BackupCliContext } from './backup-options.ts'
+import { parseTimeOptionMs } from '../connect/cluster-access.ts'
 import { suggestedBackupList } from '../terminal/suggestion.ts'
 
-export interface GivenCopy extends BackupNamed {
+export interface BackupCopyOptions extends NamedBackupOptions {
   readonly at?: string
   readonly copy?: string
 }
@@ -24,23 +24,23 @@ export class DamagedCopy extends Error {
   override readonly name = 'DamagedCopy'
 }
 
-export function withCopy(command: Command): Command {
+export function addBackupCopyOptions(command: Command): Command {
   return command
     .option('--at <time>', 'use the backup as it was at this time (default: its latest state)')
     .option('--copy <id>', 'use this copy from "chronik backup list" (default: the newest complete one)')
 }
 
-export const secondsText = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
+export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
 
 /** Opens the copy for the action. Damage becomes a Failure that names an older copy. */
 export async function withOpenCopy(
-  world: BackupWorld,
-  { store, given }: { readonly store: CheckedStore; readonly given: GivenCopy },
+  world: BackupCliContext,
+  { store, given }: { readonly store: CheckedStore; readonly given: BackupCopyOptions },
   action: (backup: OpenBackup) => Promise<void>,
 ): Promise<void> {
   const { name, copy } = given
-  const atMs = given.at === undefined ? undefined : timeMs(given.at, '--at', world)
-  for (const warning of await store.checkReading(folderOf(name))) world.say(`warning: ${warning}`)
+  const atMs = given.at === undefined ? undefined : parseTimeOptionMs(given.at, '--at', world)
+  for (const warning of await store.checkReading(backupFolderOf(name))) world.say(`warning: ${warning}`)
   let backup: OpenBackup | undefined
   try {
     backup = await OpenBackup.open(store, { backup: name, atMs, copy })
@@ -56,7 +56,7 @@ export async function withOpenCopy(
     const advice = [
       older === undefined
         ? 'There is no older complete copy.'
-        : `An older copy has everything up to ${secondsText(older.upToMs)}: run the command again with --copy ${older.copy}`,
+        : `An older copy has everything up to ${formatTimeToSecond(older.upToMs)}: run the command again with --copy ${older.copy}`,
     ]
     if (error instanceof MissingChunk) advice.push(...(await adviceBefore(error, store, given)))
     else if (older === undefined) {
@@ -70,14 +70,16 @@ export async function withOpenCopy(
 async function adviceBefore(
   { writtenMs }: MissingChunk,
   store: ObjectStore,
-  { name, copy }: GivenCopy,
+  { name, copy }: BackupCopyOptions,
 ): Promise<readonly string[]> {
   if (writtenMs === undefined) return []
   const atMs = writtenMs - 1
   try {
     const before = await OpenBackup.open(store, { backup: name, atMs, copy })
     if (before === undefined) return []
-    return [`With --at "${formatLocalTime(atMs)}", the backup has everything up to ${secondsText(before.upToMs)}.`]
+    return [
+      `With --at "${formatLocalTime(atMs)}", the backup has everything up to ${formatTimeToSecond(before.upToMs)}.`,
+    ]
   } catch (error) {
     if (!isBackupDamage(error)) throw error
     return []

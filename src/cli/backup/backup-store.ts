@@ -3,52 +3,56 @@
 import type { Command } from 'commander'
 import { objectStoreConfigs, objectStoreProblem, parseObjectStore } from '../../base/config/object-store-configs.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
-import { Failure, usage } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import type { Env } from '../../env/env.ts'
 import type { CheckedStore } from '../../objects/checked-store.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { openObjectStore } from '../../objects/open-object-store.ts'
-import { collect } from '../connect/cluster-access.ts'
+import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { CONFIG_ENVIRONMENT } from '../options/options.ts'
 import { readConfigFile } from '../options/file.ts'
-import { gather } from '../options/gather.ts'
+import { mergeSettings } from '../options/gather.ts'
 import { absolutePath } from '../paths.ts'
 
 const STORE = 'chronik.object.store'
 
-export interface GivenStore {
+export interface BackupStoreOptions {
   readonly store?: string
   readonly config?: string
   readonly set?: readonly string[]
 }
 
-export interface StoreWorld {
+export interface StoreCliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   readonly storeEnv: Env
 }
 
-export function withStore(command: Command): Command {
+export function addStoreOptions(command: Command): Command {
   return command
     .option('--store <address>', `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`)
     .option(
       '--config <file>',
       `a node's config file, from which only the object store configs are read ($${CONFIG_ENVIRONMENT})`,
     )
-    .option('--set <name=value>', 'an object store config, such as chronik.s3.region; repeatable', collect)
+    .option(
+      '--set <name=value>',
+      'an object store config, such as chronik.s3.region; repeatable',
+      collectRepeatedOption,
+    )
 }
 
 /** Opens the store and runs `action` with it. Object store errors become a `Failure`. */
 export async function withOpenStore<T>(
-  world: StoreWorld,
-  given: GivenStore,
+  world: StoreCliContext,
+  given: BackupStoreOptions,
   action: (store: CheckedStore) => Promise<T>,
   probePrefix?: string,
 ): Promise<T> {
   try {
     const store = await openObjectStore(await configsOf(world, given), world.storeEnv, probePrefix)
     if (store === undefined) {
-      throw usage('specify the location of the backup with --store s3://bucket/prefix or --store /directory')
+      throw usageError('specify the location of the backup with --store s3://bucket/prefix or --store /directory')
     }
     return await action(store)
   } catch (error) {
@@ -57,7 +61,7 @@ export async function withOpenStore<T>(
   }
 }
 
-async function configsOf(world: StoreWorld, given: GivenStore) {
+async function configsOf(world: StoreCliContext, given: BackupStoreOptions) {
   const { storeEnv } = world
   const address = given.store === undefined ? undefined : addressOf(given.store, world)
   // A node's bucket configs do not apply when --store names a directory.
@@ -66,7 +70,7 @@ async function configsOf(world: StoreWorld, given: GivenStore) {
   const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_ENVIRONMENT])
   const file = path === undefined ? undefined : await readConfigFile(absolutePath(path, world), storeEnv.disk)
   const own = address === undefined ? [] : [`${STORE}=${address}`]
-  const gathered = gather({ flags: {}, sets: [...(given.set ?? []), ...own], environment, file })
+  const gathered = mergeSettings({ flags: {}, sets: [...(given.set ?? []), ...own], environment, file })
   const texts = new Map(
     Object.keys(objectStoreConfigs).flatMap((name) => {
       const text = gathered.get(name)?.text
@@ -74,9 +78,9 @@ async function configsOf(world: StoreWorld, given: GivenStore) {
     }),
   )
   const problem = objectStoreProblem(texts)
-  if (problem !== undefined) throw usage(problem)
+  if (problem !== undefined) throw usageError(problem)
   return resolveBrokerConfigs({ staticBroker: texts })
 }
 
-const addressOf = (store: string, world: StoreWorld): string =>
+const addressOf = (store: string, world: StoreCliContext): string =>
   store.includes('://') ? store : `file://${absolutePath(store, world)}`

@@ -1,10 +1,10 @@
 // What `chronik restore` prints: its plan, its warnings and its summary.
 
 import { formatLocalTime } from '../../env/node/dates.ts'
-import type { ChosenTopic } from '../../restore/chosen-topics.ts'
+import type { TopicToRestore } from '../../restore/chosen-topics.ts'
 import type { AbortedAtRestore } from '../../restore/finish-topic.ts'
 import type { PlanWarning } from '../../restore/plan-warnings.ts'
-import { remedyFor, type RestorePlan } from '../../restore/restore-plan.ts'
+import { nameConflictAdvice, type RestorePlan } from '../../restore/restore-plan.ts'
 import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 
@@ -12,7 +12,7 @@ import { bytesText, plural } from '../terminal/amounts.ts'
 const NAMES_SHOWN = 10
 const ABORTED_SHOWN = 1000
 
-export function planText(plan: RestorePlan, leftOut: readonly string[]): string {
+export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): string {
   const { missing, begun, complete, bytes } = plan
   const topics = [...begun, ...missing]
   const size = topics.reduce((sum, { formerId }) => sum + (bytes.byTopic.get(formerId) ?? 0), 0)
@@ -29,7 +29,7 @@ export function planText(plan: RestorePlan, leftOut: readonly string[]): string 
   ])
 }
 
-function topicLines(topic: ChosenTopic, { effective }: RestorePlan): string[] {
+function topicLines(topic: TopicToRestore, { effective }: RestorePlan): string[] {
   const { name, formerName, partitions, replicationFactor } = topic
   const retention = (['cleanup.policy', 'retention.ms', 'retention.bytes'] as const).map(
     (config) => `${config}=${effective.valueOf(topic, config)}`,
@@ -44,7 +44,7 @@ function topicLines(topic: ChosenTopic, { effective }: RestorePlan): string[] {
   ]
 }
 
-export function summaryText(restored: RestoredCluster, plan: RestorePlan, leftOut: readonly string[]): string {
+export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan, leftOut: readonly string[]): string {
   const { topics, partitions, bytes, groups, settings } = restored
   const pinned = plan.missing.filter((one) => Object.keys(plan.effective.pinned(one)).length > 0)
   const changed = Map.groupBy(
@@ -71,11 +71,11 @@ export function summaryText(restored: RestoredCluster, plan: RestorePlan, leftOu
         ]),
     ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
     ...warningLines({ warnings: plan.warnings, skipped: restored.skipped }),
-    ...abortedLines(restored.aborted),
+    ...abortedTransactionLines(restored.aborted),
   ])
 }
 
-export function abortedLines(aborted: readonly AbortedAtRestore[]): string[] {
+export function abortedTransactionLines(aborted: readonly AbortedAtRestore[]): string[] {
   if (aborted.length === 0) return []
   const more = aborted.length - ABORTED_SHOWN
   return [
@@ -95,7 +95,9 @@ function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'ski
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
   const lines = [
-    ...skipped.map((topic) => `topic ${topic.name} is NOT restored, because it already exists: ${remedyFor(topic)}`),
+    ...skipped.map(
+      (topic) => `topic ${topic.name} is NOT restored, because it already exists: ${nameConflictAdvice(topic)}`,
+    ),
     ...warnings.flatMap(linesOf),
     ...(unknown.length === 0
       ? []
@@ -123,7 +125,7 @@ function linesOf(warning: PlanWarning): string[] {
   ]
 }
 
-const nameOf = ({ name }: ChosenTopic): string => name
+const nameOf = ({ name }: TopicToRestore): string => name
 
 function namesOf(names: readonly string[]): string {
   const more = names.length - NAMES_SHOWN

@@ -5,36 +5,36 @@ import { addAcls, findAcls, removeAcls } from '../../client/admin/acls.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
-  ANYTHING,
-  operationName,
+  ACL_FILTER_ANY,
+  aclOperationName,
   PatternType,
   Permission,
   resourceName,
   ACL_OPERATIONS,
-  WILDCARD,
+  ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
 import { ANY_ACL } from '../../security/acl-index.ts'
-import { principalText, TOKEN_BEARER } from '../../security/principal.ts'
+import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { plural } from '../terminal/amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { usage } from '../../base/failure.ts'
-import { realDataWorld } from '../real-data-world.ts'
+import type { CliContext } from '../data-world.ts'
+import { usageError } from '../../base/failure.ts'
+import { realCliContext } from '../real-data-world.ts'
 import {
   checkNewAcls,
-  patternOf,
-  patternsOf,
+  resourcePatternOf,
+  resourcePatternsOf,
   type PermissionOptions,
   permissionsOf,
   principalOf,
   type ResourceOptions,
 } from '../acl-options.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface GivenRule extends AccessOptions, ResourceOptions, PermissionOptions {
+interface AclCommandOptions extends KafkaConnectionOptions, ResourceOptions, PermissionOptions {
   readonly user?: string
   readonly token?: boolean
   readonly host?: string
@@ -50,7 +50,7 @@ Examples:
   chronik acl list --topic orders
   chronik acl remove --user alice`
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   const acl = new Command('acl').description('Adds, lists and removes ACLs.')
   acl.addCommand(add(world))
   acl.addCommand(list(world))
@@ -58,8 +58,8 @@ export function command(world: () => DataWorld = realDataWorld): Command {
   return acl.addHelpText('after', EXAMPLES)
 }
 
-function withRule(command: Command): Command {
-  return withAccess(command)
+function addAclOptions(command: Command): Command {
+  return addKafkaConnectionOptions(command)
     .option('-u, --user <name>', "the principal's user name; '*' matches every user")
     .option('--token', 'the principal is any caller with the bearer token of the HTTP API')
     .option('--allow <operations>', 'operations to allow, comma-separated, such as read,write, or all')
@@ -72,8 +72,8 @@ function withRule(command: Command): Command {
     .option('--host <address>', 'apply only to clients at this IP address')
 }
 
-function add(world: () => DataWorld): Command {
-  return withRule(new Command('add'))
+function add(world: () => CliContext): Command {
+  return addAclOptions(new Command('add'))
     .description('Adds one ACL for each operation, or the ACLs that a producer or consumer needs.')
     .option(
       '--producer',
@@ -81,13 +81,13 @@ function add(world: () => DataWorld): Command {
     )
     .option('--consumer', 'allow read on --topic and --group')
     .addHelpText('after', `\nOperations: ${Object.keys(ACL_OPERATIONS).join(', ')}`)
-    .action(async (given: GivenRule) => {
+    .action(async (given: AclCommandOptions) => {
       const grants = given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
-      const principal = whomOf(given)
-      if (principal === null) throw usage('give the principal: --user or --token')
-      const about = { principal, host: given.host ?? WILDCARD }
+      const principal = principalFromOptions(given)
+      if (principal === null) throw usageError('give the principal: --user or --token')
+      const about = { principal, host: given.host ?? ACL_WILDCARD }
       const rules = grants.map((one) => ({ ...about, ...one }))
-      if (rules.length === 0) throw usage('give the operations: --allow or --deny')
+      if (rules.length === 0) throw usageError('give the operations: --allow or --deny')
       const here = world()
       checkNewAcls(rules, (text) => here.say(text))
       await withCluster(here, given, (cluster) => addAcls(cluster, rules))
@@ -97,25 +97,25 @@ function add(world: () => DataWorld): Command {
 
 type Grant = Omit<AclBinding, 'principal' | 'host'>
 
-function listedGrants(given: GivenRule): Grant[] {
-  const pattern = patternOf(given)
+function listedGrants(given: AclCommandOptions): Grant[] {
+  const pattern = resourcePatternOf(given)
   if (pattern === undefined) {
-    throw usage('give the resource: --topic, --group, --transactional-id or --cluster')
+    throw usageError('give the resource: --topic, --group, --transactional-id or --cluster')
   }
   return permissionsOf(given).map((one) => ({ ...pattern, ...one }))
 }
 
 /** Read and Write imply Describe, and Write on a topic implies IdempotentWrite. */
-function roleGrants(given: GivenRule): Grant[] {
+function roleGrants(given: AclCommandOptions): Grant[] {
   const { producer = false, consumer = false, topic, group, transactionalId } = given
   if ((given.allow ?? given.deny ?? given.cluster) !== undefined) {
-    throw usage('--producer and --consumer cannot be used with --allow, --deny or --cluster')
+    throw usageError('--producer and --consumer cannot be used with --allow, --deny or --cluster')
   }
-  if (topic === undefined) throw usage('give the topic: --topic')
-  if (consumer && group === undefined) throw usage('--consumer needs --group')
-  if (!producer && transactionalId !== undefined) throw usage('--transactional-id needs --producer')
+  if (topic === undefined) throw usageError('give the topic: --topic')
+  if (consumer && group === undefined) throw usageError('--consumer needs --group')
+  if (!producer && transactionalId !== undefined) throw usageError('--transactional-id needs --producer')
   if (!consumer && group !== undefined && transactionalId === undefined) {
-    throw usage('a producer uses a --group only in transactions; add --transactional-id or --consumer')
+    throw usageError('a producer uses a --group only in transactions; add --transactional-id or --consumer')
   }
   const { read, write } = AclOperation
   const operations = new Map<number, readonly number[]>([
@@ -123,7 +123,7 @@ function roleGrants(given: GivenRule): Grant[] {
     [AclResource.group, [read]],
     [AclResource.transactionalId, [write]],
   ])
-  return patternsOf(given).flatMap((pattern) =>
+  return resourcePatternsOf(given).flatMap((pattern) =>
     (operations.get(pattern.resourceType) ?? []).map((operation) => ({
       ...pattern,
       operation,
@@ -132,17 +132,17 @@ function roleGrants(given: GivenRule): Grant[] {
   )
 }
 
-function list(world: () => DataWorld): Command {
-  return withRule(new Command('list'))
+function list(world: () => CliContext): Command {
+  return addAclOptions(new Command('list'))
     .description(
       'Lists ACLs. Given a topic, group or transactional id, lists all that apply to it, including prefixed and wildcard ACLs.',
     )
     .option('--json', 'print JSON lines')
-    .action(async (given: GivenRule & { readonly json?: boolean }) => {
+    .action(async (given: AclCommandOptions & { readonly json?: boolean }) => {
       const here = world()
       const rules = await withCluster(here, given, async (cluster) => {
         const { match: patternType } = PatternType
-        const isExact = given.prefix === true || patternOf(given) === undefined
+        const isExact = given.prefix === true || resourcePatternOf(given) === undefined
         const [first, ...filters] = filtersOf(given)
         const found: AclBinding[] = []
         for (const filter of [first ?? ANY_ACL, ...filters]) {
@@ -162,21 +162,21 @@ function list(world: () => DataWorld): Command {
     })
 }
 
-function remove(world: () => DataWorld): Command {
-  return withRule(new Command('remove'))
+function remove(world: () => CliContext): Command {
+  return addAclOptions(new Command('remove'))
     .description('Removes the ACLs that match all given options.')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (given: GivenRule & { readonly yes?: boolean }, self: Command) => {
+    .action(async (given: AclCommandOptions & { readonly yes?: boolean }, self: Command) => {
       const filters = filtersOf(given)
       if (filters.every((filter) => isEverything(filter))) {
-        throw usage('select the ACLs to remove: --user, --topic, --group, --allow …')
+        throw usageError('select the ACLs to remove: --user, --topic, --group, --allow …')
       }
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const rules: AclBinding[] = []
         for (const filter of filters) rules.push(...(await findAcls(cluster, filter)))
         if (rules.length === 0) {
-          here.say(`no ACLs match; ${suggested(here, given, 'acl list')} lists all ACLs`)
+          here.say(`no ACLs match; ${suggestedCommand(here, given, 'acl list')} lists all ACLs`)
           return
         }
         if (given.yes !== true) {
@@ -190,29 +190,34 @@ function remove(world: () => DataWorld): Command {
 }
 
 /** Returns the principal, or null if neither --user nor --token is given. */
-function whomOf({ user, token }: GivenRule): string | null {
+function principalFromOptions({ user, token }: AclCommandOptions): string | null {
   if (token === true && user !== undefined) {
-    throw usage('give either --user or --token')
+    throw usageError('give either --user or --token')
   }
-  if (token === true) return principalText(TOKEN_BEARER)
+  if (token === true) return principalText(HTTP_TOKEN_PRINCIPAL)
   return user === undefined ? null : principalOf(user)
 }
 
 /** Returns one filter per given operation, or a single filter for all operations if none is given. */
-function filtersOf(given: GivenRule): AclBindingFilter[] {
-  const filter = { ...ANY_ACL, ...patternOf(given), principal: whomOf(given), host: given.host ?? null }
+function filtersOf(given: AclCommandOptions): AclBindingFilter[] {
+  const filter = {
+    ...ANY_ACL,
+    ...resourcePatternOf(given),
+    principal: principalFromOptions(given),
+    host: given.host ?? null,
+  }
   const permissions = permissionsOf(given)
   return permissions.length === 0 ? [filter] : permissions.map((one) => ({ ...filter, ...one }))
 }
 
 const isEverything = (filter: AclBindingFilter): boolean =>
-  Object.values(filter).every((value) => value === null || value === ANYTHING)
+  Object.values(filter).every((value) => value === null || value === ACL_FILTER_ANY)
 
 const shown = (rule: AclBinding) => ({
   principal: rule.principal,
   host: rule.host,
   permission: rule.permission === Permission.allow ? 'allow' : 'deny',
-  operation: operationName(rule.operation),
+  operation: aclOperationName(rule.operation),
   resource: resourceName(rule.resourceType),
   name: rule.resourceName,
   prefix: rule.patternType === PatternType.prefixed,

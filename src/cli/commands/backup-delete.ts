@@ -3,17 +3,17 @@
 import { Command } from 'commander'
 import { deleteBase, idOfBase, listBases } from '../../backup/bases.ts'
 import { Failure } from '../../base/failure.ts'
-import { type BackupNamed, type BackupWorld, withBackupName } from '../backup/backup-options.ts'
-import { withOpenStore, withStore } from '../backup/backup-store.ts'
+import { type NamedBackupOptions, type BackupCliContext, addBackupNameOption } from '../backup/backup-options.ts'
+import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
 import { suggestedBackupList } from '../terminal/suggestion.ts'
 
-interface Given extends BackupNamed {
+interface Given extends NamedBackupOptions {
   readonly copy: string
   readonly yes?: boolean
 }
 
-export function deleteCopy(world: () => BackupWorld): Command {
-  return withBackupName(withStore(new Command('delete')))
+export function backupDeleteCommand(world: () => BackupCliContext): Command {
+  return addBackupNameOption(addStoreOptions(new Command('delete')))
     .description('Permanently deletes one copy of a backup.')
     .requiredOption('--copy <id>', 'the copy, from "chronik backup list"')
     .option('-y, --yes', 'confirm the deletion')

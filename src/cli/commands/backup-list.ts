@@ -1,19 +1,19 @@
 // `chronik backup list`: lists the backups in a store.
 
 import { Command } from 'commander'
-import { type BaseFacts, factsOfBases } from '../../backup/bases.ts'
+import { type BackupBaseInfo, describeBackupBases } from '../../backup/bases.ts'
 import { bytesText } from '../terminal/amounts.ts'
-import { secondsText } from '../backup/backup-copy.ts'
-import { type GivenStore, withOpenStore, withStore } from '../backup/backup-store.ts'
+import { formatTimeToSecond } from '../backup/backup-copy.ts'
+import { type BackupStoreOptions, withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
 import { textTable } from '../terminal/text-table.ts'
-import type { BackupWorld } from '../backup/backup-options.ts'
+import type { BackupCliContext } from '../backup/backup-options.ts'
 
-interface Given extends GivenStore {
+interface Given extends BackupStoreOptions {
   readonly json?: boolean
 }
 
-export function list(world: () => BackupWorld): Command {
-  return withStore(new Command('list'))
+export function backupListCommand(world: () => BackupCliContext): Command {
+  return addStoreOptions(new Command('list'))
     .description('Lists the copies of all backups in a store, with the time range that each can restore.')
     .option('--json', 'print one JSON object per line')
     .action(async (_: unknown, own: Command) => {
@@ -21,7 +21,7 @@ export function list(world: () => BackupWorld): Command {
       const given = own.optsWithGlobals<Given>()
       const here = world()
       await withOpenStore(here, given, async (store) => {
-        const all = await factsOfBases(store)
+        const all = await describeBackupBases(store)
         if (given.json === true) {
           await here.output.write(all.map((facts) => `${JSON.stringify(facts)}\n`).join(''))
         } else if (all.length === 0) here.say('there are no backups')
@@ -32,8 +32,8 @@ export function list(world: () => BackupWorld): Command {
 
 const HEAD = ['name', 'from', 'to', 'size', 'cluster', 'copy']
 
-function rowOf(facts: BaseFacts): readonly string[] {
+function rowOf(facts: BackupBaseInfo): readonly string[] {
   const { name, fromMs, toMs, bytes, clusterId, copy, isDamaged } = facts
-  const from = isDamaged ? 'damaged' : fromMs === null ? 'not complete' : secondsText(fromMs)
-  return [name, from, toMs === null ? '' : secondsText(toMs), bytesText(bytes), clusterId ?? '', copy]
+  const from = isDamaged ? 'damaged' : fromMs === null ? 'not complete' : formatTimeToSecond(fromMs)
+  return [name, from, toMs === null ? '' : formatTimeToSecond(toMs), bytesText(bytes), clusterId ?? '', copy]
 }

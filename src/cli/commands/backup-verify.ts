@@ -2,29 +2,35 @@
 
 import { Command } from 'commander'
 import type { OpenBackup } from '../../backup/open-backup.ts'
-import { type Verified, verifyBackup } from '../../backup/verify.ts'
+import { type BackupVerification, verifyBackup } from '../../backup/verify.ts'
 import { Failure } from '../../base/failure.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup/backup-copy.ts'
-import { type BackupWorld, sealerOf, withName } from '../backup/backup-options.ts'
-import { withOpenStore, withStore } from '../backup/backup-store.ts'
+import {
+  DamagedCopy,
+  type BackupCopyOptions,
+  formatTimeToSecond,
+  addBackupCopyOptions,
+  withOpenCopy,
+} from '../backup/backup-copy.ts'
+import { type BackupCliContext, loadBackupSealer, addBackupNameAndKeyOptions } from '../backup/backup-options.ts'
+import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
 
-interface Given extends GivenCopy {
+interface Given extends BackupCopyOptions {
   readonly json?: boolean
 }
 
 /** The maximum number of problems printed. The total count is always reported. */
 const PROBLEMS_SHOWN = 20
 
-export function verify(world: () => BackupWorld): Command {
-  return withCopy(withName(withStore(new Command('verify'))))
+export function backupVerifyCommand(world: () => BackupCliContext): Command {
+  return addBackupCopyOptions(addBackupNameAndKeyOptions(addStoreOptions(new Command('verify'))))
     .description('Reads a whole copy of a backup and reports missing or corrupt data.')
     .option('--json', 'print one JSON object')
     .action(async (_: unknown, own: Command) => {
       // The parent command `backup` has some of the same options and consumes them at any position.
       const given = own.optsWithGlobals<Given>()
       const here = world()
-      const sealer = await sealerOf(here, given)
+      const sealer = await loadBackupSealer(here, given)
       await withOpenStore(here, given, (store) =>
         withOpenCopy(here, { store, given }, async (backup) => {
           const onProgress = (bytes: number): void => here.progress?.(`${bytesText(bytes)} read`)
@@ -46,12 +52,12 @@ export function verify(world: () => BackupWorld): Command {
     })
 }
 
-function textOf(verified: Verified, { upToMs, clusterId, copy, hasSecrets }: OpenBackup): string {
+function textOf(verified: BackupVerification, { upToMs, clusterId, copy, hasSecrets }: OpenBackup): string {
   const { topics, partitions, recordBytes, chunks, groups, missed, problems } = verified
   const lines = [
     `cluster    ${clusterId}`,
     `copy       ${copy}`,
-    `up to      ${secondsText(upToMs)}`,
+    `up to      ${formatTimeToSecond(upToMs)}`,
     `records    ${bytesText(recordBytes)} in ${plural(partitions, 'partition')}, ${plural(chunks, 'object')}`,
     `topics     ${topics}`,
     `groups     ${groups}`,
@@ -68,7 +74,7 @@ function textOf(verified: Verified, { upToMs, clusterId, copy, hasSecrets }: Ope
   return `${lines.join('\n')}\n`
 }
 
-function passwordsText({ users, isWrongKey }: Verified, hasSecrets: boolean): string {
+function passwordsText({ users, isWrongKey }: BackupVerification, hasSecrets: boolean): string {
   if (users !== undefined) return `of ${plural(users, 'user')}`
   if (isWrongKey) return 'encrypted with another key'
   return hasSecrets ? 'encrypted; --key-file verifies them' : 'left out'

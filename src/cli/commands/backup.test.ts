@@ -4,18 +4,18 @@ import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { BaseFacts } from '../../backup/bases.ts'
+import type { BackupBaseInfo } from '../../backup/bases.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http-client.ts'
 import { temporaryDirectory } from '../../env/node/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type Run, type Setting } from '../testing/run-command.ts'
+import { commandsFor, type CommandRunResult, type CommandRunSetup } from '../testing/run-command.ts'
 
 const TOKEN = 'the-token-of-the-nodes'
 
 let node: Chronik
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
-let run: (args: string, setting?: Setting) => Promise<Run>
+let run: (args: string, setting?: CommandRunSetup) => Promise<CommandRunResult>
 
 before(async () => {
   directory = await temporaryDirectory()
@@ -53,7 +53,7 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
 
   const copied = await run('backup --store STORE --once --key-file KEY')
   assert.deepEqual([copied.code, /^everything up to .* is in the backup$/.test(copied.said)], [0, true])
-  const listed = JSON.parse((await run('backup list --store STORE --json')).out) as BaseFacts
+  const listed = JSON.parse((await run('backup list --store STORE --json')).out) as BackupBaseInfo
   assert.equal(listed.name, 'cluster')
   assert.ok(listed.fromMs !== null && listed.toMs !== null && listed.upToMs !== null)
   const whole = await run('backup verify --store STORE --key-file KEY')

@@ -6,21 +6,27 @@ import { BackupIncomplete, problemLines } from '../../backup/backup-problems.ts'
 import type { BackupRun } from '../../backup/backup-run.ts'
 import { WrittenByOther } from '../../backup/chain-writer.ts'
 import type { MetadataSource } from '../../backup/cluster-state.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { positive, wholeNumber } from '../../base/given-values.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parsePositiveNumber, parseWholeNumber } from '../../base/given-values.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import { type AdminAccess, AdminClient, NobodyAnswers, withHttp } from '../connect/admin-client.ts'
-import { secondsText } from '../backup/backup-copy.ts'
-import { type BackupNamed, type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup/backup-options.ts'
-import { withOpenStore, withStore } from '../backup/backup-store.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { type AdminConnectionOptions, AdminClient, NoNodeAvailable, addHttpOptions } from '../connect/admin-client.ts'
+import { formatTimeToSecond } from '../backup/backup-copy.ts'
+import {
+  type NamedBackupOptions,
+  type BackupCliContext,
+  realBackupCliContext,
+  loadBackupSealer,
+  addBackupNameAndKeyOptions,
+} from '../backup/backup-options.ts'
+import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
-import { deleteCopy } from './backup-delete.ts'
-import { list } from './backup-list.ts'
-import { verify } from './backup-verify.ts'
+import { backupDeleteCommand } from './backup-delete.ts'
+import { backupListCommand } from './backup-list.ts'
+import { backupVerifyCommand } from './backup-verify.ts'
 
-interface Given extends BackupNamed, AccessOptions, AdminAccess {
+interface Given extends NamedBackupOptions, KafkaConnectionOptions, AdminConnectionOptions {
   readonly once?: boolean
   readonly newBase?: boolean
   readonly newBaseDays: string
@@ -29,7 +35,7 @@ interface Given extends BackupNamed, AccessOptions, AdminAccess {
 }
 
 const DAY_MS = 24 * 3_600_000
-const SAY_MS = 60_000
+const STATUS_INTERVAL_MS = 60_000
 /** How long the first metadata read waits for a controller to be elected. */
 const FIRST_READ_MS_MAX = 60_000
 const RETRY_MS = 250
@@ -44,8 +50,10 @@ Examples:
   chronik backup -b node1:9092 --http node1:6092 --store /mnt/backups --once
   chronik backup verify --store /mnt/backups`
 
-export function command(world: () => BackupWorld = realBackupWorld): Command {
-  const backup = withName(withStore(withHttp(withAccess(new Command('backup')))))
+export function command(world: () => BackupCliContext = realBackupCliContext): Command {
+  const backup = addBackupNameAndKeyOptions(
+    addStoreOptions(addHttpOptions(addKafkaConnectionOptions(new Command('backup')))),
+  )
     .description('Backs up a cluster continuously to an object store or a directory.')
     .option('--once', 'exit once all data that existed when the command started is backed up')
     .option('--new-base', 'start a new full copy instead of continuing the newest one')
@@ -57,19 +65,22 @@ export function command(world: () => BackupWorld = realBackupWorld): Command {
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics on this address')
     .addHelpText('after', helpEnd)
     .action((given: Given) => run(world(), given))
-  return backup.addCommand(verify(world)).addCommand(list(world)).addCommand(deleteCopy(world))
+  return backup
+    .addCommand(backupVerifyCommand(world))
+    .addCommand(backupListCommand(world))
+    .addCommand(backupDeleteCommand(world))
 }
 
-async function run(world: BackupWorld, given: Given): Promise<void> {
+async function run(world: BackupCliContext, given: Given): Promise<void> {
   const { name, once = false, newBase = false, newBaseDays, keep } = given
-  if (!BACKUP_NAME.test(name)) throw usage('--name: use up to 100 letters, digits and _ = - .')
+  if (!BACKUP_NAME.test(name)) throw usageError('--name: use up to 100 letters, digits and _ = - .')
   const plan = {
     name,
     isNewBase: newBase,
-    renewMs: positive(newBaseDays, '--new-base-days') * DAY_MS,
-    keep: keep === undefined ? undefined : wholeNumber(keep, '--keep', 1),
+    renewMs: parsePositiveNumber(newBaseDays, '--new-base-days') * DAY_MS,
+    keep: keep === undefined ? undefined : parseWholeNumber(keep, '--keep', 1),
   }
-  const sealer = await sealerOf(world, given)
+  const sealer = await loadBackupSealer(world, given)
   const metadata = metadataOf(world, await AdminClient.open(world, given))
   const metrics = new Metrics()
   if (sealer === undefined) world.say("without --key-file, users' credentials are not backed up")
@@ -90,7 +101,7 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
           isStopped = true
           backup.end()
         })
-        const quiet = sayNowAndThen(world, backup)
+        const quiet = startStatusReports(world, backup)
         try {
           await (once ? backup.once() : backup.continuously())
         } catch (error) {
@@ -110,12 +121,12 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
   )
 }
 
-function metadataOf(world: BackupWorld, client: AdminClient): MetadataSource {
+function metadataOf(world: BackupCliContext, client: AdminClient): MetadataSource {
   const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
   return {
     read: async (wanted) => {
       const { clusterId, offset, metadata, secrets, deletedTopics } = await (wanted.after === undefined
-        ? whileElecting(world, client, () => client.metadataCopy(wanted))
+        ? retryDuringElection(world, client, () => client.metadataCopy(wanted))
         : client.metadataCopy(wanted))
       if (metadata === null) return undefined
       const secret = secrets === undefined ? undefined : bytesOf(secrets)
@@ -125,13 +136,17 @@ function metadataOf(world: BackupWorld, client: AdminClient): MetadataSource {
 }
 
 /** Repeats the request while a node responds but can't serve it. A wrong address fails at once. */
-async function whileElecting<T>({ env }: BackupWorld, client: AdminClient, ask: () => Promise<T>): Promise<T> {
+async function retryDuringElection<T>(
+  { env }: BackupCliContext,
+  client: AdminClient,
+  ask: () => Promise<T>,
+): Promise<T> {
   const deadline = new Deadline(env.clock, FIRST_READ_MS_MAX)
   for (;;) {
     try {
       return await ask()
     } catch (error) {
-      if (!(error instanceof NobodyAnswers) || deadline.isExpired) throw error
+      if (!(error instanceof NoNodeAvailable) || deadline.isExpired) throw error
     }
     await client.status()
     await sleepFor(env.timers, RETRY_MS)
@@ -139,22 +154,22 @@ async function whileElecting<T>({ env }: BackupWorld, client: AdminClient, ask: 
 }
 
 /** Prints the backup's status periodically until the returned function is called. */
-function sayNowAndThen(world: BackupWorld, backup: BackupRun): () => void {
+function startStatusReports(world: BackupCliContext, backup: BackupRun): () => void {
   const { timers } = world.env
   const say = (): void => {
     sayStatus(world, backup)
-    timer = timers.after(SAY_MS, say)
+    timer = timers.after(STATUS_INTERVAL_MS, say)
   }
-  let timer = timers.after(SAY_MS, say)
+  let timer = timers.after(STATUS_INTERVAL_MS, say)
   return () => timer.cancel()
 }
 
-function sayStatus(world: BackupWorld, { upToMs, problems }: BackupRun): void {
+function sayStatus(world: BackupCliContext, { upToMs, problems }: BackupRun): void {
   const rest = problems.length === 0 ? '' : ', except as follows'
   world.say(
     upToMs < 0
       ? 'the first copy is not complete yet'
-      : `everything up to ${secondsText(upToMs)} is in the backup${rest}`,
+      : `everything up to ${formatTimeToSecond(upToMs)} is in the backup${rest}`,
   )
   for (const line of problemLines(problems)) world.say(`warning: ${line}`)
 }

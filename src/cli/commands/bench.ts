@@ -2,21 +2,21 @@
 // consumer are Chronik's own client and run in this one process, so the client may be the bottleneck.
 
 import { Command } from 'commander'
-import { SECONDS } from '../../base/metrics/buckets.ts'
-import { Histogram, type Observations } from '../../base/metrics/histogram.ts'
+import { SECONDS_BUCKETS } from '../../base/metrics/buckets.ts'
+import { Histogram, type HistogramSnapshot } from '../../base/metrics/histogram.ts'
 import { createTopic, deleteTopic } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer } from '../../client/consumer/consumer.ts'
 import { Producer } from '../../client/producer/producer.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { positive, wholeNumber } from '../../base/given-values.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
+import { parsePositiveNumber, parseWholeNumber } from '../../base/given-values.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
-import { realDataWorld } from '../real-data-world.ts'
+import { realCliContext } from '../real-data-world.ts'
 import { sleepFor } from '../../env/retry.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly seconds: string
   readonly partitions: string
   readonly recordBytes: string
@@ -43,8 +43,8 @@ Examples:
 const PAUSE_MS = 1
 const READ_MS_MAX = 30_000
 
-export function command(world: () => DataWorld = realDataWorld): Command {
-  return withAccess(new Command('bench'))
+export function command(world: () => CliContext = realCliContext): Command {
+  return addKafkaConnectionOptions(new Command('bench'))
     .description('Measures the produce throughput and latency of a running cluster, then consumes all records.')
     .option('--seconds <seconds>', 'how long to write', '10')
     .option('--partitions <count>', 'number of partitions of the topic', '6')
@@ -58,17 +58,17 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     })
 }
 
-function planOf({ env }: DataWorld, given: Given): Plan {
+function planOf({ env }: CliContext, given: Given): Plan {
   return {
     topic: `chronik-bench-${Buffer.from(env.random.bytes(6)).toString('hex')}`,
-    seconds: positive(given.seconds, '--seconds'),
-    partitions: wholeNumber(given.partitions, '--partitions', 1),
-    recordBytes: wholeNumber(given.recordBytes, '--record-bytes', 1),
-    rate: given.rate === undefined ? undefined : positive(given.rate, '--rate'),
+    seconds: parsePositiveNumber(given.seconds, '--seconds'),
+    partitions: parseWholeNumber(given.partitions, '--partitions', 1),
+    recordBytes: parseWholeNumber(given.recordBytes, '--record-bytes', 1),
+    rate: given.rate === undefined ? undefined : parsePositiveNumber(given.rate, '--rate'),
   }
 }
 
-async function bench(world: DataWorld, cluster: Cluster, plan: Plan): Promise<void> {
+async function bench(world: CliContext, cluster: Cluster, plan: Plan): Promise<void> {
   const { topic, partitions, recordBytes } = plan
   await createTopic(cluster, { name: topic, partitions })
   try {
@@ -95,15 +95,15 @@ function speed(records: number, recordBytes: number, tookMs: number): string {
 
 interface Written {
   /** In seconds, one for each acknowledged record. */
-  readonly latencies: Observations
+  readonly latencies: HistogramSnapshot
   readonly tookMs: number
 }
 
-async function write(world: DataWorld, cluster: Cluster, plan: Plan): Promise<Written> {
+async function write(world: CliContext, cluster: Cluster, plan: Plan): Promise<Written> {
   const { topic, partitions, recordBytes, rate } = plan
   const { clock, random, timers } = world.env
   const producer = new Producer(cluster)
-  const latencies = new Histogram(SECONDS)
+  const latencies = new Histogram(SECONDS_BUCKETS)
   const value = random.bytes(recordBytes)
   const startMs = clock.monotonicMs()
   const endMs = startMs + plan.seconds * 1000
@@ -128,7 +128,7 @@ async function write(world: DataWorld, cluster: Cluster, plan: Plan): Promise<Wr
 
 /** Returns the elapsed milliseconds. Fails if fewer records can be read than were acknowledged. */
 async function readAll(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
   { topic, partitions }: Plan,
   count: number,

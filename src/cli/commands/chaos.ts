@@ -1,10 +1,10 @@
 // `chronik chaos`: injects faults into a cluster of real processes while producing, and reports whether any record was lost.
 
 import { Command } from 'commander'
-import { bootstrapServer } from '../kafka-spellings.ts'
-import { usage } from '../../base/failure.ts'
-import { optionsOf, type ChaosArguments } from '../../chaos/asked.ts'
-import { perform } from '../../chaos/perform.ts'
+import { bootstrapServerAlias } from '../kafka-spellings.ts'
+import { usageError } from '../../base/failure.ts'
+import { parseChaosOptions, type ChaosArguments } from '../../chaos/asked.ts'
+import { runChaosCommand } from '../../chaos/perform.ts'
 import { scenarios } from '../../chaos/scenarios.ts'
 
 const scenarioLines = scenarios.map(({ name, what }) => `  ${name.padEnd(14)} ${what}`).join('\n')
@@ -48,14 +48,14 @@ export function command(): Command {
     .option('--keep', 'keep the files of the nodes, and print their location')
     .option('--port <port>', 'the first of the 120 ports that the nodes use (default: a free range)')
     .option('--bootstrap <host:port,...>', 'use this cluster instead of starting one')
-    .addOption(bootstrapServer())
+    .addOption(bootstrapServerAlias())
     .option('--fault-command <command>', 'with --bootstrap: the command that injects and repairs faults')
     .addHelpText('after', helpEnd)
     .allowExcessArguments()
     .action(async (name: string | undefined, given: ChaosArguments, self: Command) => {
       if (name === undefined && given.bootstrap === undefined) return self.help()
       const [, extra] = self.args
-      if (extra !== undefined) throw usage(`unexpected argument "${extra}"; give one scenario at a time`)
-      await perform(await optionsOf(name, given), given)
+      if (extra !== undefined) throw usageError(`unexpected argument "${extra}"; give one scenario at a time`)
+      await runChaosCommand(await parseChaosOptions(name, given), given)
     })
 }

@@ -4,15 +4,20 @@
 import { Command } from 'commander'
 import type { LeaderlessPartition, Losses, PartitionName } from '../../admin/loss-admin.ts'
 import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { namesOf } from '../start/draining.ts'
+import {
+  type AdminConnectionOptions,
+  AdminClient,
+  type AdminCliContext,
+  addAdminConnectionOptions,
+} from '../connect/admin-client.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import { partitionNamesText } from '../start/draining.ts'
 import { Failure } from '../../base/failure.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { lossWarnings } from '../notes/loss-warnings.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface AcceptGiven extends AdminAccess {
+interface AcceptGiven extends AdminConnectionOptions {
   readonly yes?: boolean
   readonly json?: boolean
 }
@@ -23,8 +28,8 @@ journals were damaged. The partition continues from the longest remaining replic
 the lost replicas held are lost permanently, even if they were acknowledged.
 Without --yes nothing is changed. See "Most replicas are lost" in docs/operations/production.md.`
 
-export function acceptLoss(world: () => AdminWorld): Command {
-  return withAdminAccess(new Command('accept-loss'))
+export function acceptLossSubcommand(world: () => AdminCliContext): Command {
+  return addAdminConnectionOptions(new Command('accept-loss'))
     .description('Brings partitions back online that have lost a majority of their replicas.')
     .argument('[topic]', 'only this topic (default: all affected topics)')
     .argument('[partition]')
@@ -33,17 +38,22 @@ export function acceptLoss(world: () => AdminWorld): Command {
     .addHelpText('after', helpEnd)
     .action(async (topic: string | undefined, index: string | undefined, given: AcceptGiven) => {
       const here = world()
-      const partition = index === undefined ? undefined : wholeNumber(index, '<partition>')
+      const partition = index === undefined ? undefined : parseWholeNumber(index, '<partition>')
       const client = await AdminClient.open(here, given)
-      const overview = suggested(here, given, 'cluster accept-loss')
-      const found = wantedOf(await client.losses(), topic, partition, overview)
+      const overview = suggestedCommand(here, given, 'cluster accept-loss')
+      const found = selectLosses(await client.losses(), topic, partition, overview)
       if (given.yes === true) return accept(here, client, found, given.json === true, overview)
       await here.output.write(given.json === true ? `${JSON.stringify(found)}\n` : textOf(found))
     })
 }
 
 /** Filters the losses by topic and partition. `overview` is the command line that shows all losses. */
-function wantedOf(found: Losses, topic: string | undefined, partition: number | undefined, overview: string): Losses {
+function selectLosses(
+  found: Losses,
+  topic: string | undefined,
+  partition: number | undefined,
+  overview: string,
+): Losses {
   // Partitions that are leaderless for other reasons are shown only after the new disks have joined.
   if (topic === undefined && found.newDisks.length > 0) {
     return { ...found, partitions: found.partitions.filter(({ why }) => why === null) }
@@ -62,7 +72,7 @@ function wantedOf(found: Losses, topic: string | undefined, partition: number | 
 }
 
 async function accept(
-  { output, say }: AdminWorld,
+  { output, say }: AdminCliContext,
   client: AdminClient,
   { newDisks, partitions }: Losses,
   json: boolean,
@@ -75,13 +85,13 @@ async function accept(
   if (json) await output.write(`${JSON.stringify({ ...done, refused })}\n`)
   else {
     for (const node of done.newDisks) say(`the new disk of node ${node} replaces the lost one`)
-    if (done.partitions.length > 0) say(`back online with the remaining data: ${namesOf(done.partitions)}`)
+    if (done.partitions.length > 0) say(`back online with the remaining data: ${partitionNamesText(done.partitions)}`)
     for (const warning of lossWarnings(done.partitions)) say(warning)
     if (done.newDisks.length + done.partitions.length > 0)
       say(`this recovery may reveal further data loss; check again with ${overview}`)
     else if (refused.length === 0) say(NOTHING_TO_ACCEPT)
   }
-  if (refused.length > 0) throw new Failure(whysOf(refused))
+  if (refused.length > 0) throw new Failure(reasonsText(refused))
 }
 
 const NOTHING_TO_ACCEPT = 'nothing to accept: every selected partition has a leader'
@@ -89,14 +99,14 @@ const NOTHING_TO_ACCEPT = 'nothing to accept: every selected partition has a lea
 const bare = ({ topic, partition }: PartitionName): PartitionName => ({ topic, partition })
 
 /** Formats one line per reason, with the partitions that it applies to. */
-function whysOf(refused: readonly (PartitionName & { readonly why: string | null })[]): string {
+function reasonsText(refused: readonly (PartitionName & { readonly why: string | null })[]): string {
   const byWhy = new Map<string | null, PartitionName[]>()
   for (const one of refused) {
     const alike = byWhy.get(one.why)
     if (alike === undefined) byWhy.set(one.why, [one])
     else alike.push(one)
   }
-  return [...byWhy].map(([why, partitions]) => `${namesOf(partitions)}: ${why}`).join('\n')
+  return [...byWhy].map(([why, partitions]) => `${partitionNamesText(partitions)}: ${why}`).join('\n')
 }
 
 function textOf({ newDisks, partitions }: Losses): string {
@@ -111,7 +121,7 @@ function textOf({ newDisks, partitions }: Losses): string {
     )
   }
   if (lost.length > 0) {
-    const rows = lost.map((one) => [one.topic, one.partition, one.replicas.map(leftOn).join('; ')])
+    const rows = lost.map((one) => [one.topic, one.partition, one.replicas.map(survivingDataText).join('; ')])
     parts.push(
       'These partitions have lost a majority of their replicas. This is the remaining data:\n\n' +
         textTable(['topic', 'partition', 'replicas'], rows),
@@ -120,7 +130,7 @@ function textOf({ newDisks, partitions }: Losses): string {
     if (warnings.length > 0) parts.push(`${warnings.join('\n')}\n`)
   }
   if (others.length > 0) {
-    parts.push(`These partitions have no leader for another reason:\n${whysOf(others)}\n`)
+    parts.push(`These partitions have no leader for another reason:\n${reasonsText(others)}\n`)
   }
   if (parts.length === 0) return `${NOTHING_TO_ACCEPT}\n`
   if (newDisks.length + lost.length > 0) {
@@ -131,7 +141,7 @@ function textOf({ newDisks, partitions }: Losses): string {
   return parts.join('\n')
 }
 
-function leftOn({ node, lost, logEnd }: LeaderlessPartition['replicas'][number]): string {
+function survivingDataText({ node, lost, logEnd }: LeaderlessPartition['replicas'][number]): string {
   if (lost === null || logEnd === null) return `node ${node} not responding`
   if (!lost) return `node ${node} up to ${logEnd}`
   return logEnd === 0 ? `node ${node} lost` : `node ${node} lost, fetched up to ${logEnd}`

@@ -1,11 +1,17 @@
 // `chronik cluster balance`: shows the moves that would balance the cluster, and carries them out.
 
 import { Command } from 'commander'
-import { usage } from '../../base/failure.ts'
-import { AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import { usageError } from '../../base/failure.ts'
+import { AdminClient, type AdminCliContext, addAdminConnectionOptions } from '../connect/admin-client.ts'
 import { balanceText } from '../scaling/moves-text.ts'
-import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import {
+  ALL_OPTION_HELP,
+  listingLimitOf,
+  ReassignmentWatcher,
+  type ReassignmentCommandOptions,
+  addReassignmentOptions,
+} from '../scaling/moving.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
 const helpEnd = `
 The plan spreads each partition over machines and racks, then evens out the nodes' replicas, bytes and preferred leaders. Without
@@ -15,20 +21,20 @@ See docs/operations/scaling.md.
 Example:
   chronik cluster balance --execute --throttle 50MB`
 
-export function balance(world: () => AdminWorld): Command {
-  return withMovingOptions(withAdminAccess(new Command('balance')))
+export function clusterBalanceCommand(world: () => AdminCliContext): Command {
+  return addReassignmentOptions(addAdminConnectionOptions(new Command('balance')))
     .description('Plans the moves that spread partitions evenly over the nodes, and executes them.')
     .option('--execute', 'carry out the plan')
     .option('--no-wait', 'do not wait for the moves to finish')
-    .option('--all', ALL_HELP)
+    .option('--all', ALL_OPTION_HELP)
     .addHelpText('after', helpEnd)
-    .action(async (given: MovingGiven & { readonly execute?: boolean }) => {
+    .action(async (given: ReassignmentCommandOptions & { readonly execute?: boolean }) => {
       const here = world()
       const execute = given.execute === true
-      if (!execute && given.throttle !== undefined) throw usage('--throttle needs --execute')
+      if (!execute && given.throttle !== undefined) throw usageError('--throttle needs --execute')
       const client = await AdminClient.open(here, given)
-      const moving = new Moving(here, client, given)
-      const limit = limitOf(given)
+      const moving = new ReassignmentWatcher(here, client, given)
+      const limit = listingLimitOf(given)
       await moving.applyThrottle()
       const plan = await (execute ? client.change('balance', { limit }) : client.query('balance', { limit }))
       await here.output.write(given.json === true ? `${JSON.stringify(plan)}\n` : balanceText(plan))
@@ -38,6 +44,6 @@ export function balance(world: () => AdminWorld): Command {
       if (!execute) moving.checkAuthorized(plan)
       if (!execute) here.say('nothing was changed; add --execute to carry out the plan')
       else if (given.wait === true) here.say('all moves have ended')
-      else here.say(`${suggested(here, given, 'cluster reassignments')} shows the progress`)
+      else here.say(`${suggestedCommand(here, given, 'cluster reassignments')} shows the progress`)
     })
 }

@@ -3,27 +3,33 @@
 import { Command } from 'commander'
 import type { PartitionFilter } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import { AdminClient, type AdminCliContext, addAdminConnectionOptions } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { progressText, reassignmentsText, throttleText } from '../scaling/moves-text.ts'
-import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import {
+  ALL_OPTION_HELP,
+  listingLimitOf,
+  ReassignmentWatcher,
+  type ReassignmentCommandOptions,
+  addReassignmentOptions,
+} from '../scaling/moving.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
-export function reassign(world: () => AdminWorld): Command {
-  return withMovingOptions(withAdminAccess(new Command('reassign')))
+export function clusterReassignCommand(world: () => AdminCliContext): Command {
+  return addReassignmentOptions(addAdminConnectionOptions(new Command('reassign')))
     .description('Moves the replicas of one partition to other nodes.')
     .argument('<topic>')
     .argument('<partition>')
     .requiredOption('--to <nodes>', 'the new replicas, comma-separated, the preferred leader first')
     .option('--no-wait', 'do not wait for the move to finish')
     .addHelpText('after', '\nExample:\n  chronik cluster reassign orders 0 --to 4,2,3')
-    .action(async (topic: string, index: string, given: MovingGiven & { readonly to: string }) => {
+    .action(async (topic: string, index: string, given: ReassignmentCommandOptions & { readonly to: string }) => {
       const here = world()
-      const partition = wholeNumber(index, '<partition>')
-      const target = given.to.split(',').map((id) => wholeNumber(id.trim(), '--to'))
+      const partition = parseWholeNumber(index, '<partition>')
+      const target = given.to.split(',').map((id) => parseWholeNumber(id.trim(), '--to'))
       const client = await AdminClient.open(here, given)
-      const moving = new Moving(here, client, given)
+      const moving = new ReassignmentWatcher(here, client, given)
       await moving.applyThrottle()
       const request = { topic, partition, replicas: target }
       const { replicas } = await client.change('reassign', request)
@@ -37,7 +43,7 @@ export function reassign(world: () => AdminWorld): Command {
       } else if (given.wait === true) {
         here.say(`the replicas of ${name} are on nodes ${target.join(',')}`)
       } else {
-        const see = suggested(here, given, 'cluster reassignments')
+        const see = suggestedCommand(here, given, 'cluster reassignments')
         here.say(`${name} is moving to nodes ${target.join(',')}; ${see} shows the progress`)
       }
     })
@@ -54,7 +60,7 @@ async function expectReplicas(
   throw new Failure(`the reassignment of ${topic}-${partition} was cancelled or superseded`)
 }
 
-interface ListGiven extends MovingGiven {
+interface ListGiven extends ReassignmentCommandOptions {
   readonly cancel?: boolean
 }
 
@@ -62,21 +68,21 @@ const listHelpEnd = `
 A cancelled partition returns to its original replicas. To stop the moves off a node that is being removed, use
 "chronik cluster remove NODE --undo". See docs/operations/scaling.md.`
 
-export function reassignments(world: () => AdminWorld): Command {
-  return withMovingOptions(withAdminAccess(new Command('reassignments')))
+export function clusterReassignmentsCommand(world: () => AdminCliContext): Command {
+  return addReassignmentOptions(addAdminConnectionOptions(new Command('reassignments')))
     .description('Lists the partitions that are moving; throttles, cancels or waits for the moves.')
     .argument('[topic]', 'only this topic (default: all topics)')
     .argument('[partition]')
     .option('--cancel', 'cancel the moves')
     .option('--wait', 'wait until the moves have ended')
-    .option('--all', ALL_HELP)
+    .option('--all', ALL_OPTION_HELP)
     .addHelpText('after', listHelpEnd)
     .action(async (topic: string | undefined, index: string | undefined, given: ListGiven) => {
       const here = world()
-      const partition = index === undefined ? undefined : wholeNumber(index, '<partition>')
+      const partition = index === undefined ? undefined : parseWholeNumber(index, '<partition>')
       const filter = { topic, partition }
       const client = await AdminClient.open(here, given)
-      const moving = new Moving(here, client, given)
+      const moving = new ReassignmentWatcher(here, client, given)
       await moving.applyThrottle()
       const done = given.cancel === true ? await client.change('cancel-reassignments', filter) : undefined
       if (given.wait === true) await moving.waitForMoves(filter)
@@ -87,12 +93,12 @@ export function reassignments(world: () => AdminWorld): Command {
 }
 
 async function list(
-  { output, say }: AdminWorld,
+  { output, say }: AdminCliContext,
   client: AdminClient,
   { topic, partition }: PartitionFilter,
   given: ListGiven,
 ): Promise<void> {
-  const limit = limitOf(topic === undefined ? given : { all: true })
+  const limit = listingLimitOf(topic === undefined ? given : { all: true })
   const all = await client.query('reassignments', { topic, limit })
   const { progress } = all
   const moves = all.moves.filter((move) => (partition ?? move.partition) === move.partition)

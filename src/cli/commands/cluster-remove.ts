@@ -5,15 +5,26 @@ import { Command } from 'commander'
 import type { ClusterStatus } from '../../admin/cluster-status.ts'
 import type { RemovalReport } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../connect/admin-client.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import {
+  AdminClient,
+  type AdminCliContext,
+  NoNodeAvailable,
+  addAdminConnectionOptions,
+} from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { progressText, removalText } from '../scaling/moves-text.ts'
-import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import {
+  ALL_OPTION_HELP,
+  listingLimitOf,
+  ReassignmentWatcher,
+  type ReassignmentCommandOptions,
+  addReassignmentOptions,
+} from '../scaling/moving.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
-interface RemoveGiven extends MovingGiven {
+interface RemoveGiven extends ReassignmentCommandOptions {
   readonly yes?: boolean
   readonly dryRun?: boolean
   readonly undo?: boolean
@@ -28,8 +39,8 @@ afterwards its id can never be used again. See docs/operations/scaling.md.
 Example:
   chronik cluster remove 5 --yes`
 
-export function remove(world: () => AdminWorld): Command {
-  return withMovingOptions(withAdminAccess(new Command('remove')))
+export function clusterRemoveCommand(world: () => AdminCliContext): Command {
+  return addReassignmentOptions(addAdminConnectionOptions(new Command('remove')))
     .description('Moves all replicas off a node and removes it from the cluster.')
     .argument('<node>')
     .option('-y, --yes', 'do not ask for confirmation')
@@ -37,14 +48,14 @@ export function remove(world: () => AdminWorld): Command {
     .option('--dry-run', 'only show what would move')
     .option('--undo', 'cancel a removal that has not finished')
     .option('--no-wait', 'do not wait for the removal to finish')
-    .option('--all', ALL_HELP)
+    .option('--all', ALL_OPTION_HELP)
     .addHelpText('after', helpEnd)
     .action(async (nodeText: string, given: RemoveGiven, command: Command) => {
       const here = world()
-      const node = wholeNumber(nodeText, '<node>')
+      const node = parseWholeNumber(nodeText, '<node>')
       const subject = subjectOf(node, given)
       const client = await AdminClient.open(here, given)
-      const moving = new Moving(here, client, given)
+      const moving = new ReassignmentWatcher(here, client, given)
       const isText = given.json !== true
       const print = (value: unknown): Promise<void> => here.output.write(`${JSON.stringify(value)}\n`)
       if (given.undo === true && given.dryRun !== true) {
@@ -54,7 +65,11 @@ export function remove(world: () => AdminWorld): Command {
           `${subject} stays in the cluster; replicas that have moved stay where they are, and moves away from a node that is down continue`,
         )
       }
-      const found = await client.query('removal', { node, machine: given.machine?.toString(), limit: limitOf(given) })
+      const found = await client.query('removal', {
+        node,
+        machine: given.machine?.toString(),
+        limit: listingLimitOf(given),
+      })
       if (given.undo === true) {
         if (found.state === 'removed') throw new Failure(`${subject} has been removed`)
         moving.checkAuthorized(found, { setsThrottle: false })
@@ -100,9 +115,9 @@ function stateText(subject: string, state: RemovalReport['state'], machine?: str
 }
 
 interface Run {
-  readonly here: AdminWorld
+  readonly here: AdminCliContext
   readonly client: AdminClient
-  readonly moving: Moving
+  readonly moving: ReassignmentWatcher
   readonly given: RemoveGiven
   /** The cluster's status before the removal. */
   readonly status: ClusterStatus
@@ -121,7 +136,12 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
   await moving.applyThrottle()
   const { state } = await client.change('remove', { node, machine: given.machine })
   if (state === 'removed' || given.wait !== true) return state
-  const undo = suggested(here, given, `cluster remove --undo${given.machine === true ? ' --machine' : ''}`, `${node}`)
+  const undo = suggestedCommand(
+    here,
+    given,
+    `cluster remove --undo${given.machine === true ? ' --machine' : ''}`,
+    `${node}`,
+  )
   here.say(`removing ${subject}; the removal continues if you interrupt this command, and ${undo} cancels it`)
   let pollsAsMember = 0
   const check = async (): Promise<string | undefined> => {
@@ -136,7 +156,7 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
     if (now.state === 'removed') return undefined
     pollsAsMember = now.state === 'member' ? pollsAsMember + 1 : 0
     if (pollsAsMember >= CANCELLED_AFTER_POLLS) throw new Failure(`the removal of ${subject} was cancelled`)
-    if (now.state === 'member') throw new NobodyAnswers(`${subject} is not marked as leaving`)
+    if (now.state === 'member') throw new NoNodeAvailable(`${subject} is not marked as leaving`)
     return leftText(subject, now)
   }
   await moving.poll(check, 0)

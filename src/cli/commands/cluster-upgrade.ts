@@ -2,9 +2,14 @@
 
 import { Command } from 'commander'
 import type { UpgradeDone } from '../../admin/cluster-admin.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import {
+  type AdminConnectionOptions,
+  AdminClient,
+  type AdminCliContext,
+  addAdminConnectionOptions,
+} from '../connect/admin-client.ts'
 
-interface UpgradeGiven extends AdminAccess {
+interface UpgradeGiven extends AdminConnectionOptions {
   readonly dryRun?: boolean
   readonly json?: boolean
 }
@@ -14,8 +19,8 @@ After a rolling upgrade, the cluster stays at its old feature level, so that eve
 to the latest feature level; versions that do not support that level then refuse the data. If you do not run it, the level is raised
 automatically after a day (chronik.upgrade.delay.ms). See "Rolling upgrade" in docs/operations/production.md.`
 
-export function upgrade(world: () => AdminWorld): Command {
-  return withAdminAccess(new Command('upgrade'))
+export function clusterUpgradeCommand(world: () => AdminCliContext): Command {
+  return addAdminConnectionOptions(new Command('upgrade'))
     .description('Finalizes a rolling upgrade. Nodes cannot be downgraded afterwards.')
     .option('--dry-run', 'only check whether the upgrade can be finalized')
     .option('--json', 'print one JSON object')

@@ -3,20 +3,20 @@
 import { Command } from 'commander'
 import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import {
-  type AdminAccess,
+  type AdminConnectionOptions,
   AdminClient,
-  type AdminWorld,
-  NobodyAnswers,
-  withAdminAccess,
+  type AdminCliContext,
+  NoNodeAvailable,
+  addAdminConnectionOptions,
 } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import { positive } from '../../base/given-values.ts'
-import { namesOf } from '../start/draining.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { parsePositiveNumber } from '../../base/given-values.ts'
+import { partitionNamesText } from '../start/draining.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
 import { poll } from '../../env/retry.ts'
 
-interface WaitGiven extends AdminAccess {
+interface WaitGiven extends AdminConnectionOptions {
   readonly waitSeconds?: string
 }
 
@@ -28,46 +28,46 @@ Exits with 0 when every node is up, a controller is elected, and every partition
 It does not wait for reassignments; "chronik cluster reassignments --wait" does.
 On timeout, it reports what is missing and exits with 1.`
 
-export function wait(world: () => AdminWorld): Command {
-  return withAdminAccess(new Command('wait'))
+export function clusterWaitCommand(world: () => AdminCliContext): Command {
+  return addAdminConnectionOptions(new Command('wait'))
     .description('Waits until every node is up and every replica is in sync.')
     .option('--wait-seconds <seconds>', `maximum time to wait (default: ${WAIT_DEFAULT_S})`)
     .addHelpText('after', helpEnd)
     .action(async (given: WaitGiven) => {
       const here = world()
-      const waitMs = positive(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
-      const { nodes, partitions } = await waitUntilWhole(
+      const waitMs = parsePositiveNumber(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
+      const { nodes, partitions } = await waitUntilHealthy(
         here,
         await AdminClient.open(here, given),
         waitMs,
-        suggested(here, given, 'cluster accept-loss'),
+        suggestedCommand(here, given, 'cluster accept-loss'),
       )
       const all = `${plural(nodes.length, 'node')} up`
       here.say(`${all}, ${plural(partitions.total, 'partition')} in sync`)
     })
 }
 
-async function waitUntilWhole(
-  { env }: AdminWorld,
+async function waitUntilHealthy(
+  { env }: AdminCliContext,
   client: AdminClient,
   waitMs: number,
   acceptLossCommand: string,
 ): Promise<ClusterStatus> {
-  const until = (seen: ClusterStatus | string): boolean => typeof seen !== 'string' && missingIn(seen) === ''
-  const seen = await poll(env, { delay: POLL_MS, timeoutMs: waitMs, until }, () => lookAt(client))
+  const until = (seen: ClusterStatus | string): boolean => typeof seen !== 'string' && healthProblemsText(seen) === ''
+  const seen = await poll(env, { delay: POLL_MS, timeoutMs: waitMs, until }, () => tryFetchStatus(client))
   if (typeof seen === 'string') throw new Failure(seen)
-  const missing = missingIn(seen)
+  const missing = healthProblemsText(seen)
   if (missing === '') return seen
   if (seen.partitions.offline === 0) throw new Failure(missing)
   throw new Failure(`${missing}. ${await aboutLeaderless(client, acceptLossCommand)}`)
 }
 
 /** Returns the status, or the error message if no node responds, since the nodes may still be starting. */
-async function lookAt(client: AdminClient): Promise<ClusterStatus | string> {
+async function tryFetchStatus(client: AdminClient): Promise<ClusterStatus | string> {
   try {
     return await client.status({ once: true })
   } catch (error) {
-    if (error instanceof NobodyAnswers) return error.message
+    if (error instanceof NoNodeAvailable) return error.message
     throw error
   }
 }
@@ -77,7 +77,7 @@ async function aboutLeaderless(client: AdminClient, acceptLossCommand: string): 
   const leaderless: PartitionRow[] = []
   for await (const row of client.partitions(undefined)) if (row.leader === null) leaderless.push(row)
   const stuck = (await client.everyStatus()).filter(({ suspects }) => (suspects?.stuck ?? 0) > 0)
-  const named = `Without a leader: ${namesOf(leaderless)}`
+  const named = `Without a leader: ${partitionNamesText(leaderless)}`
   if (stuck.length === 0) return named
   const nodes = stuck.map(({ nodeId }) => nodeId).join(', ')
   return (
@@ -87,7 +87,7 @@ async function aboutLeaderless(client: AdminClient, acceptLossCommand: string): 
 }
 
 /** Describes what is unhealthy in the cluster. Returns an empty string if it is healthy. */
-function missingIn({ nodes, controller, partitions }: ClusterStatus): string {
+function healthProblemsText({ nodes, controller, partitions }: ClusterStatus): string {
   const down = nodes.filter(({ up }) => !up).map(({ nodeId }) => nodeId)
   return [
     down.length === 0 ? '' : `down: node ${down.join(', ')}`,

@@ -5,16 +5,16 @@ import assert from 'node:assert/strict'
 import { beforeEach, describe, test } from 'node:test'
 import { httpApi } from '../../admin/http-api.ts'
 import type { LossAdmin, Losses, LossRequest } from '../../admin/loss-admin.ts'
-import { callersWith } from '../../admin/testing/callers-with.ts'
+import { testAuthenticator } from '../../admin/testing/callers-with.ts'
 import { FakeCluster } from '../../admin/testing/fake-cluster.ts'
-import { hereWith } from '../../admin/testing/here-with.ts'
+import { testApiContext } from '../../admin/testing/here-with.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { NetError } from '../../env/network.ts'
 import { createLogger } from '../../env/node/logger.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { TOKEN_ENVIRONMENT } from '../connect/access-variables.ts'
-import type { AdminWorld, CallHttp } from '../connect/admin-client.ts'
+import type { AdminCliContext, CallHttp } from '../connect/admin-client.ts'
 import { settingByKey } from '../options/options.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
 import { runOneCommand } from '../testing/run-one.ts'
@@ -66,9 +66,9 @@ const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
   const answer = httpApi({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: false, reason: 'waiting' }),
-    here: () => (node === 'starting' ? undefined : hereWith(node, losses)),
+    here: () => (node === 'starting' ? undefined : testApiContext(node, losses)),
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith({ token }),
+    callers: testAuthenticator({ token }),
     metrics: () => assert.fail('not asked for'),
     // The node logs which caller changed what.
     log: createLogger({ level: 'warn', write: assert.fail }),
@@ -98,7 +98,7 @@ interface Run {
 async function run(line: string, environment: Record<string, string> = {}): Promise<Run> {
   const written: string[] = []
   const said: string[] = []
-  const world: AdminWorld = {
+  const world: AdminCliContext = {
     environment,
     env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     output: {

@@ -2,24 +2,29 @@
 
 import { Command } from 'commander'
 import type { PartitionRow } from '../../admin/cluster-status.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import {
+  type AdminConnectionOptions,
+  AdminClient,
+  type AdminCliContext,
+  addAdminConnectionOptions,
+} from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import { positive, wholeNumber } from '../../base/given-values.ts'
+import { parsePositiveNumber, parseWholeNumber } from '../../base/given-values.ts'
 import { clusterText, partitionsText } from '../notes/cluster-text.ts'
-import { drainTargetOf, namesOf, waitUntilDrained } from '../start/draining.ts'
+import { drainTargetOf, partitionNamesText, waitUntilDrained } from '../start/draining.ts'
 import { Failure } from '../../base/failure.ts'
-import { realAdminWorld } from '../real-admin-world.ts'
-import { suggested } from '../terminal/suggestion.ts'
-import { acceptLoss } from './cluster-accept-loss.ts'
-import { balance } from './cluster-balance.ts'
-import { reassign, reassignments } from './cluster-reassign.ts'
-import { remove } from './cluster-remove.ts'
-import { upgrade } from './cluster-upgrade.ts'
-import { wait } from './cluster-wait.ts'
+import { realAdminCliContext } from '../real-admin-world.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
+import { acceptLossSubcommand } from './cluster-accept-loss.ts'
+import { clusterBalanceCommand } from './cluster-balance.ts'
+import { clusterReassignCommand, clusterReassignmentsCommand } from './cluster-reassign.ts'
+import { clusterRemoveCommand } from './cluster-remove.ts'
+import { clusterUpgradeCommand } from './cluster-upgrade.ts'
+import { clusterWaitCommand } from './cluster-wait.ts'
 
-type World = () => AdminWorld
+type World = () => AdminCliContext
 
-export function command(world: World = realAdminWorld): Command {
+export function command(world: World = realAdminCliContext): Command {
   return new Command('cluster')
     .description(
       'Shows cluster status, moves partitions and their leadership, removes nodes, and supports rolling restarts and upgrades.',
@@ -27,23 +32,23 @@ export function command(world: World = realAdminWorld): Command {
     .addCommand(status(world))
     .addCommand(transferLeader(world))
     .addCommand(drain(world))
-    .addCommand(balance(world))
-    .addCommand(reassign(world))
-    .addCommand(reassignments(world))
-    .addCommand(remove(world))
-    .addCommand(wait(world))
-    .addCommand(upgrade(world))
-    .addCommand(acceptLoss(world))
+    .addCommand(clusterBalanceCommand(world))
+    .addCommand(clusterReassignCommand(world))
+    .addCommand(clusterReassignmentsCommand(world))
+    .addCommand(clusterRemoveCommand(world))
+    .addCommand(clusterWaitCommand(world))
+    .addCommand(clusterUpgradeCommand(world))
+    .addCommand(acceptLossSubcommand(world))
 }
 
-interface StatusGiven extends AdminAccess {
+interface StatusGiven extends AdminConnectionOptions {
   readonly json?: boolean
   readonly partitions?: boolean
   readonly topic?: string
 }
 
 function status(world: World): Command {
-  return withAdminAccess(new Command('status'))
+  return addAdminConnectionOptions(new Command('status'))
     .description('Shows the nodes, the controller and the health of the partitions.')
     .option('--json', 'print one JSON object')
     .option('--partitions', 'also list every partition')
@@ -66,13 +71,13 @@ function status(world: World): Command {
     })
 }
 
-interface TransferGiven extends AdminAccess {
+interface TransferGiven extends AdminConnectionOptions {
   readonly to?: string
   readonly json?: boolean
 }
 
 function transferLeader(world: World): Command {
-  return withAdminAccess(new Command('transfer-leader'))
+  return addAdminConnectionOptions(new Command('transfer-leader'))
     .description('Transfers the leadership of one partition to another replica.')
     .argument('<topic>')
     .argument('<partition>')
@@ -80,8 +85,8 @@ function transferLeader(world: World): Command {
     .option('--json', 'print one JSON object')
     .action(async (topic: string, partitionText: string, given: TransferGiven) => {
       const here = world()
-      const partition = wholeNumber(partitionText, '<partition>')
-      const to = given.to === undefined ? {} : { to: wholeNumber(given.to, '--to') }
+      const partition = parseWholeNumber(partitionText, '<partition>')
+      const to = given.to === undefined ? {} : { to: parseWholeNumber(given.to, '--to') }
       const client = await AdminClient.open(here, given)
       // Without --to the request is not idempotent: a retry would transfer leadership again.
       const isRepeatable = given.to !== undefined
@@ -92,7 +97,7 @@ function transferLeader(world: World): Command {
     })
 }
 
-interface DrainGiven extends AdminAccess {
+interface DrainGiven extends AdminConnectionOptions {
   readonly undo?: boolean
   /** commander's name for --no-wait. */
   readonly wait: boolean
@@ -107,7 +112,7 @@ A drained node keeps its replicas but leads no partitions until you run --undo, 
 an election. The node stays drained across restarts. With shards, all nodes of its machine are drained.`
 
 function drain(world: World): Command {
-  return withAdminAccess(new Command('drain'))
+  return addAdminConnectionOptions(new Command('drain'))
     .description('Moves all partition leadership off a node, and keeps it off.')
     .argument('<node>')
     .option('--undo', 'let the node lead again')
@@ -117,15 +122,15 @@ function drain(world: World): Command {
     .addHelpText('after', drainHelpEnd)
     .action(async (nodeText: string, given: DrainGiven) => {
       const here = world()
-      const node = wholeNumber(nodeText, '<node>')
+      const node = parseWholeNumber(nodeText, '<node>')
       const undo = given.undo === true
-      const waitMs = positive(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
+      const waitMs = parsePositiveNumber(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
       const client = await AdminClient.open(here, given)
       const { leaderships } = await client.change('drain', { node, undo })
       const whole = await client.status()
       client.addFallbacks(whole)
       const target = drainTargetOf(whole, node)
-      const drained = { target, waitMs, statusCommand: suggested(here, given, 'cluster status') }
+      const drained = { target, waitMs, statusCommand: suggestedCommand(here, given, 'cluster status') }
       const alone = undo || !given.wait ? [] : await waitUntilDrained(here, client, drained)
       const left = undo || !given.wait ? leaderships : alone.length
       if (given.json === true) {
@@ -134,7 +139,7 @@ function drain(world: World): Command {
         here.say(`${target.name} may lead again; leadership moves back to it gradually`)
       } else if (alone.length > 0) {
         here.say(
-          `${target.name} is drained except for ${namesOf(alone)}: ` +
+          `${target.name} is drained except for ${partitionNamesText(alone)}: ` +
             `this ${target.kind} holds the only replica, which is offline while the ${target.kind} is down`,
         )
       } else if (given.wait) {

@@ -6,11 +6,11 @@ import { listTopics } from '../../client/admin/topics.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { withCluster } from '../connect/cluster-access.ts'
 import type { CommandEntry } from '../commands.ts'
-import { completions, type NamesOf, SCRIPTS } from '../completion.ts'
-import type { DataWorld } from '../data-world.ts'
+import { completions, type CompletionNameLookup, COMPLETION_SCRIPTS } from '../completion.ts'
+import type { CliContext } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import { readProfiles } from '../connect/profiles.ts'
-import { realDataWorld } from '../real-data-world.ts'
+import { realCliContext } from '../real-data-world.ts'
 
 const helpEnd = `
 Completes commands and options, and the names of topics and groups, which it fetches from the cluster.
@@ -23,21 +23,21 @@ Completes commands and options, and the names of topics and groups, which it fet
 const TIMEOUT_S = '1'
 
 /** `commands` lists the commands that can be completed. */
-export function command(commands: readonly CommandEntry[], world: () => DataWorld = realDataWorld): Command {
+export function command(commands: readonly CommandEntry[], world: () => CliContext = realCliContext): Command {
   return new Command('completion')
     .description('Prints a shell completion script.')
-    .addArgument(new Argument('<shell>').choices([...Object.keys(SCRIPTS), 'words']))
+    .addArgument(new Argument('<shell>').choices([...Object.keys(COMPLETION_SCRIPTS), 'words']))
     .argument('[words...]', 'the command line typed so far; only the completion scripts pass it, after "words"')
     .addHelpText('after', helpEnd)
-    .action(async (shell: keyof typeof SCRIPTS | 'words', words: readonly string[]) => {
+    .action(async (shell: keyof typeof COMPLETION_SCRIPTS | 'words', words: readonly string[]) => {
       const here = world()
-      if (shell !== 'words') return here.output.write(`${SCRIPTS[shell]}\n`)
+      if (shell !== 'words') return here.output.write(`${COMPLETION_SCRIPTS[shell]}\n`)
       const found = await completions(words, commands, namesFrom(here))
       await here.output.write(found.map((one) => `${one}\n`).join(''))
     })
 }
 
-function namesFrom(world: DataWorld): NamesOf {
+function namesFrom(world: CliContext): CompletionNameLookup {
   return async (kind, words) => {
     const after = (...names: readonly string[]): string | undefined => {
       const at = words.findLastIndex((word) => names.includes(word))

@@ -5,20 +5,26 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
-import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import { withHttp } from '../connect/admin-client.ts'
-import { collect, withAccess, withCluster } from '../connect/cluster-access.ts'
-import { type ConsumeOptions, partitionsOf, type Plan, planOf, startsOf } from '../consume/consume-plan.ts'
-import { FilterNotes } from '../consume/filter-notes.ts'
+import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import { addHttpOptions } from '../connect/admin-client.ts'
+import { collectRepeatedOption, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import {
+  type ConsumeOptions,
+  partitionsToConsume,
+  type ConsumePlan,
+  consumePlanOf,
+  resolveStartPositions,
+} from '../consume/consume-plan.ts'
+import { WhereFilterWarnings } from '../consume/filter-notes.ts'
 import { PendingOffsetsWait } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import { formatOption } from '../format-options.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { realDataWorld } from '../real-data-world.ts'
-import { alias, withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { realCliContext } from '../real-data-world.ts'
+import { optionAlias, addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { plural } from '../terminal/amounts.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 
@@ -90,13 +96,15 @@ function refuseOptionsAfterExec(args: readonly string[]): void {
   const exec = args.findIndex((word) => word === '--exec' || word.startsWith('--exec='))
   const option = args.slice(exec + 1).find((word) => /^-./.test(word))
   if (exec < 0 || option === undefined || option === '--help') return
-  throw usage(
+  throw usageError(
     `${option} follows --exec; put chronik's options before --exec, and write "--exec -- PROGRAM ..." if the program has options`,
   )
 }
 
-export function command(world: () => DataWorld = realDataWorld): Command {
-  return withHttp(withAccess(withTarget(new ConsumeCommand('consume'), 'topic', { many: true })))
+export function command(world: () => CliContext = realCliContext): Command {
+  return addHttpOptions(
+    addKafkaConnectionOptions(addTopicOrGroupArgument(new ConsumeCommand('consume'), 'topic', { many: true })),
+  )
     .description('Prints the records of a topic.')
     .option('-r, --regex', 'treat the topics as regular expressions that must match the whole name')
     .option(
@@ -104,9 +112,9 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       'where to start: beginning, end, an offset, a date, or -10 for the last 10 (default: beginning)',
     )
     .addOption(new Option('--from-beginning', 'the same as --from beginning').conflicts('from'))
-    .option('-p, --partition <number>', 'read only this partition; may be repeated', collect)
+    .option('-p, --partition <number>', 'read only this partition; may be repeated', collectRepeatedOption)
     .option('-n, --max <count>', 'stop after this many records; also --max-messages')
-    .addOption(alias('--max-messages <count>', 'max'))
+    .addOption(optionAlias('--max-messages <count>', 'max'))
     .option('-e, --until-end', 'stop at the last stable offsets; with --share, once the queue is empty')
     .option('-g, --group <name>', 'read as a member of this group, and commit what was printed')
     .option('--share <group>', 'work as a member of this share group, and accept what was printed')
@@ -125,9 +133,9 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option(
       '--where <condition>',
       "print only records whose value meets this, such as id=7 or 'total>890'; may be repeated",
-      collect,
+      collectRepeatedOption,
     )
-    .option('--where-key <condition>', 'the same for the key; the path . is the whole key', collect)
+    .option('--where-key <condition>', 'the same for the key; the path . is the whole key', collectRepeatedOption)
     .option('--json', 'print JSON lines')
     .option('-K, --print-keys', 'print the key before the value')
     .option('-k, --key-separator <text>', 'separator between key and value (default: a tab)')
@@ -136,7 +144,7 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .addHelpText('after', helpEnd)
     .action(async (topics: string[], given: ConsumeOptions) => {
       const here = world()
-      const plan = planOf(topics, given, here)
+      const plan = consumePlanOf(topics, given, here)
       const { from } = plan
       if (typeof from === 'object' && 'timestampMs' in from && !plan.quiet) {
         here.say(`starting at ${formatLocalTime(from.timestampMs)}`)
@@ -156,15 +164,15 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     })
 }
 
-async function run(here: DataWorld, plan: Plan, given: ConsumeOptions): Promise<void> {
+async function run(here: CliContext, plan: ConsumePlan, given: ConsumeOptions): Promise<void> {
   await withCluster(here, given, async (cluster) => {
-    const partitions = await partitionsOf(cluster, plan, suggested(here, given, 'topic list'))
+    const partitions = await partitionsToConsume(cluster, plan, suggestedCommand(here, given, 'topic list'))
     const { share } = plan
     if (share !== undefined) {
       const startEarliest = (names: readonly string[]): string => {
         const named = names.map((name) => `--topic ${name}`).join(' ')
         const reset = `group reset-offsets ${named} --to-earliest --execute`
-        return suggested(here, given, reset, share.groupId)
+        return suggestedCommand(here, given, reset, share.groupId)
       }
       return new ShareWorker({ world: here, cluster, plan, share, partitions, startEarliest }).run()
     }
@@ -174,17 +182,19 @@ async function run(here: DataWorld, plan: Plan, given: ConsumeOptions): Promise<
     } catch (error) {
       if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') throw error
       const [topic = '', other] = topicsOf(partitions)
-      const describe = suggested(here, given, 'topic describe', other === undefined ? topic : 'TOPIC')
+      const describe = suggestedCommand(here, given, 'topic describe', other === undefined ? topic : 'TOPIC')
       throw new Failure(`${error.message} (${describe} shows the valid offsets)`, { cause: error })
     }
   })
 }
 
-/** Returns the offsets at which --until-end stops, keyed by `keyOf`. Prints a note if an open transaction hides later records. */
+/**
+ * Returns the offsets at which --until-end stops, keyed by `clientPartitionKey`. Prints a note if an open transaction hides later records.
+ */
 async function endsOf(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
-  { plan, given }: { readonly plan: Plan; readonly given: ConsumeOptions },
+  { plan, given }: { readonly plan: ConsumePlan; readonly given: ConsumeOptions },
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, number>> {
   if (!plan.untilEnd) return new Map()
@@ -199,23 +209,23 @@ async function endsOf(
     const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
     world.say(
       `stopping at an open transaction in ${held.topic}-${held.partition} at offset ${held.offset}${more} ` +
-        `(${suggested(world, given, 'transaction list')} shows it; --uncommitted reads on)`,
+        `(${suggestedCommand(world, given, 'transaction list')} shows it; --uncommitted reads on)`,
     )
   }
-  return new Map(ends.map((end) => [keyOf(end), end.offset]))
+  return new Map(ends.map((end) => [clientPartitionKey(end), end.offset]))
 }
 
 async function consume(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
-  { plan, given }: { readonly plan: Plan; readonly given: ConsumeOptions },
+  { plan, given }: { readonly plan: ConsumePlan; readonly given: ConsumeOptions },
   partitions: readonly TopicPartition[],
   endOf: ReadonlyMap<string, number>,
 ): Promise<void> {
   const source =
     plan.group === undefined
-      ? await alone(cluster, plan, partitions)
-      : inGroup(world, cluster, { plan, given, partitions, groupId: plan.group })
+      ? await standaloneSource(cluster, plan, partitions)
+      : groupSource(world, cluster, { plan, given, partitions, groupId: plan.group })
   let stoppedAtMs: number | undefined
   const off = world.onStop(() => {
     const nowMs = world.env.clock.monotonicMs()
@@ -243,14 +253,14 @@ function namesOf(partitions: readonly TopicPartition[]): string {
 
 /** Prints records until it is stopped, reaches --max or reaches the end offsets. Returns the number of records printed. */
 async function print(
-  world: DataWorld,
+  world: CliContext,
   source: Source,
-  plan: Plan,
+  plan: ConsumePlan,
   endOf: ReadonlyMap<string, number>,
   stopped: () => boolean,
 ): Promise<number> {
-  const patience = new Patience(world, plan, endOf)
-  const notes = new FilterNotes(world, plan)
+  const patience = new StallDetector(world, plan, endOf)
+  const notes = new WhereFilterWarnings(world, plan)
   let count = 0
   let ended = false
   // A group must not commit past a record that may be a match.
@@ -259,7 +269,7 @@ async function print(
     const next = new Map<string, TopicPartition & { offset: number }>()
     const lines: Uint8Array[] = []
     const records = (await source.poll(POLL_MS)).filter(
-      (record) => record.offset < (endOf.get(keyOf(record)) ?? Infinity),
+      (record) => record.offset < (endOf.get(clientPartitionKey(record)) ?? Infinity),
     )
     for (const decoded of (await plan.decoding?.decode(records)) ?? records) {
       if (count >= plan.max) break
@@ -267,7 +277,7 @@ async function print(
       const { topic, partition, offset } = record
       const matches = plan.where.matches(record)
       if (mustStop()) break
-      next.set(keyOf(record), { topic, partition, offset: offset + 1 })
+      next.set(clientPartitionKey(record), { topic, partition, offset: offset + 1 })
       if (!matches) continue
       plan.decoding?.report(record)
       plan.formats.report(record)
@@ -293,23 +303,25 @@ async function print(
 }
 
 function atEnd(source: Source, endOf: ReadonlyMap<string, number>): boolean {
-  return leftOf(source, endOf)?.length === 0
+  return unfinishedPartitions(source, endOf)?.length === 0
 }
 
 /** Returns the assigned partitions that have not reached their end offset, or undefined during a rebalance. */
-function leftOf(source: Source, endOf: ReadonlyMap<string, number>) {
-  return source.assigned()?.filter((partition) => (partition.position ?? -1) < (endOf.get(keyOf(partition)) ?? 0))
+function unfinishedPartitions(source: Source, endOf: ReadonlyMap<string, number>) {
+  return source
+    .assigned()
+    ?.filter((partition) => (partition.position ?? -1) < (endOf.get(clientPartitionKey(partition)) ?? 0))
 }
 
 /** Fails an --until-end run that makes no progress within the timeout, as when the topic was deleted or has no leader. */
-class Patience {
-  readonly #world: DataWorld
-  readonly #plan: Plan
+class StallDetector {
+  readonly #world: CliContext
+  readonly #plan: ConsumePlan
   readonly #endOf: ReadonlyMap<string, number>
   #seen = ''
   #sinceMs: number
 
-  constructor(world: DataWorld, plan: Plan, endOf: ReadonlyMap<string, number>) {
+  constructor(world: CliContext, plan: ConsumePlan, endOf: ReadonlyMap<string, number>) {
     this.#world = world
     this.#plan = plan
     this.#endOf = endOf
@@ -318,8 +330,8 @@ class Patience {
 
   check(source: Source): void {
     if (!this.#plan.untilEnd) return
-    const left = leftOf(source, this.#endOf) ?? []
-    const seen = left.map((at) => `${keyOf(at)} ${at.position}`).join()
+    const left = unfinishedPartitions(source, this.#endOf) ?? []
+    const seen = left.map((at) => `${clientPartitionKey(at)} ${at.position}`).join()
     const nowMs = this.#world.env.clock.monotonicMs()
     if (left.length === 0 || seen !== this.#seen) this.#sinceMs = nowMs
     this.#seen = seen
@@ -331,9 +343,13 @@ class Patience {
   }
 }
 
-async function alone(cluster: Cluster, plan: Plan, partitions: readonly TopicPartition[]): Promise<Source> {
+async function standaloneSource(
+  cluster: Cluster,
+  plan: ConsumePlan,
+  partitions: readonly TopicPartition[],
+): Promise<Source> {
   const consumer = new Consumer(cluster, { isolation: plan.isolation })
-  consumer.assign(await startsOf(cluster, partitions, plan.from, plan.isolation))
+  consumer.assign(await resolveStartPositions(cluster, partitions, plan.from, plan.isolation))
   return {
     poll: (waitMs) => consumer.poll(waitMs),
     assigned: () => partitions.map((p) => ({ ...p, position: consumer.position(p) })),
@@ -342,18 +358,18 @@ async function alone(cluster: Cluster, plan: Plan, partitions: readonly TopicPar
   }
 }
 
-function inGroup(
-  world: DataWorld,
+function groupSource(
+  world: CliContext,
   cluster: Cluster,
   about: {
-    readonly plan: Plan
+    readonly plan: ConsumePlan
     readonly given: ConsumeOptions
     readonly partitions: readonly TopicPartition[]
     readonly groupId: string
   },
 ): Source {
   const { plan, given, partitions, groupId } = about
-  const listCommand = suggested(world, given, 'transaction list')
+  const listCommand = suggestedCommand(world, given, 'transaction list')
   const pending = new PendingOffsetsWait(world, plan, groupId, listCommand)
   const consumer = new GroupConsumer(cluster, {
     groupId,

@@ -7,7 +7,7 @@ import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type Run, type RunCommand } from '../testing/run-command.ts'
+import { commandsFor, type CommandRunResult, type RunCommand } from '../testing/run-command.ts'
 
 let node: Chronik
 let run: RunCommand
@@ -119,7 +119,7 @@ test("a group's offsets are reset backward and forward, but only with --execute"
   await run('topic create ledger -p 2')
   await run('produce ledger -p 0', { input: ['1\n2\n3\n4\n'] })
   await run('consume ledger --group auditors -n 4')
-  const reset = (args: string): Promise<Run> => run(`group reset-offsets auditors ${args}`)
+  const reset = (args: string): Promise<CommandRunResult> => run(`group reset-offsets auditors ${args}`)
   const dry = await reset('--topic ledger:0 --to-earliest')
   assert.match(dry.out, /\nledger +0 +4 +0 +4\n$/)
   assert.match(dry.said, /nothing was changed; add --execute/)
@@ -243,7 +243,7 @@ test('a suggested command addresses the same cluster and target, and does the sa
 })
 
 test("the option names of Kafka's tools are accepted", async () => {
-  const kafka = (args: string, input: string[] = []): Promise<Run> =>
+  const kafka = (args: string, input: string[] = []): Promise<CommandRunResult> =>
     run(`${args} --bootstrap-server ${node.bootstrap}`, { environment: {}, input })
   assert.equal((await kafka('topic create --topic spelled')).code, 0)
   assert.equal((await kafka('produce --topic spelled', ['a\nb\n'])).code, 0)

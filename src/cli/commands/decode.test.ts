@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import type { AnswerOf } from '../../admin/api/operation.ts'
+import type { OperationResponse } from '../../admin/api/operation.ts'
 import type { recordOperations } from '../../admin/api/operations/records.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type Run } from '../testing/run-command.ts'
+import { commandsFor, type CommandRunResult } from '../testing/run-command.ts'
 
-type RecordPage = AnswerOf<(typeof recordOperations)['records']>
+type RecordPage = OperationResponse<(typeof recordOperations)['records']>
 
 const BIG = '9007199254740993'
 const ORDER = JSON.stringify({
@@ -38,7 +38,7 @@ before(async () => {
 })
 after(() => node.stop())
 
-function chronik(args: string, input = ''): Promise<Run> {
+function chronik(args: string, input = ''): Promise<CommandRunResult> {
   const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: hostPort(node.http!) }
   return commandsFor(node.bootstrap)(args, { environment, input: [input] })
 }

@@ -17,7 +17,7 @@ import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { isGone } from '../../env/node/testing/process-state.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import type { DevNodeReport } from '../dev/dev-cluster.ts'
-import type { DevWorld } from '../dev/dev-world.ts'
+import type { DevCliContext } from '../dev/dev-world.ts'
 
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { runOneCommand } from '../testing/run-one.ts'
@@ -43,7 +43,7 @@ server.listen(Number(valueOf('--http').split(':')[1]), '127.0.0.1')
 
 class Exit extends Error {}
 
-class FakeWorld implements DevWorld {
+class FakeWorld implements DevCliContext {
   readonly environment = { PATH: process.env['PATH'], CHRONIK_NODE_ID: '9' }
   readonly workingDirectory = folder
   readonly pid = process.pid
@@ -52,10 +52,13 @@ class FakeWorld implements DevWorld {
   readonly callHttp = callHttp
   readonly http = new NodeHttp()
   readonly files = { read: readPrivateFile, write: writePrivateFile }
-  readonly self: DevWorld['self'] = { program: process.execPath, args: ['--input-type=module', '-e', fakeNode, '--'] }
+  readonly self: DevCliContext['self'] = {
+    program: process.execPath,
+    args: ['--input-type=module', '-e', fakeNode, '--'],
+  }
   readonly printed: string[] = []
   readonly said: string[] = []
-  ask: DevWorld['ask'] = undefined
+  ask: DevCliContext['ask'] = undefined
   exitCode: number | undefined
   #listener: ((signal: string) => void) | undefined
   readonly signals = {

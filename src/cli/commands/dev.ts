@@ -3,24 +3,24 @@
 import { Command } from 'commander'
 import { shellWord } from '../terminal/shell-words.ts'
 import { suggestedDev } from '../terminal/suggestion.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { askSupervisor, type ControlNote, type ControlRequest } from '../dev/control.ts'
-import { DEFAULT_DIRECTORY, USUAL_DIRECTORIES } from '../dev/dev-banner.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import { callSupervisor, type SupervisorEndpoint, type ControlRequest } from '../dev/control.ts'
+import { DEFAULT_DEV_DIRECTORY, DEV_SEARCH_DIRECTORIES } from '../dev/dev-banner.ts'
 import { DEV_ACTIONS, type DevAction, type DevNodeReport } from '../dev/dev-cluster.ts'
-import type { DevWorld } from '../dev/dev-world.ts'
+import type { DevCliContext } from '../dev/dev-world.ts'
 import { DevDirectory } from '../dev/directory.ts'
 import { layoutOf } from '../dev/layout.ts'
-import { realDevWorld } from '../dev/real-dev-world.ts'
+import { realDevCliContext } from '../dev/real-dev-world.ts'
 import { runDev } from '../dev/run-dev.ts'
 import { DiskError } from '../../env/disk.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { explainDisk } from '../start/start-failures.ts'
-import { nearest } from '../../base/nearest.ts'
-import { absolutePath, shownPath } from '../paths.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { explainDiskError } from '../start/start-failures.ts'
+import { nearestName } from '../../base/nearest.ts'
+import { absolutePath, displayPath } from '../paths.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-type World = () => DevWorld
+type World = () => DevCliContext
 
 interface Given {
   readonly nodes?: string
@@ -48,12 +48,12 @@ Examples:
   chronik dev pause 2 && sleep 10 && chronik dev resume 2
   chronik dev kill all && chronik dev restart all`
 
-export function command(world: World = realDevWorld): Command {
+export function command(world: World = realDevCliContext): Command {
   const dev = new Command('dev')
     .description('Runs a local cluster for development and failure testing.')
     .usage('[options] [command]')
     .option('--nodes <count>', `1, 3, 5 or 7 (default: the number in the data directory, or ${NODES_DEFAULT})`)
-    .option('--data-dir <path>', `directory of the cluster (default: ${DEFAULT_DIRECTORY})`)
+    .option('--data-dir <path>', `directory of the cluster (default: ${DEFAULT_DEV_DIRECTORY})`)
     .option('--kafka-port <port>', 'Kafka port of node 1; the other nodes use the next ports', '9092')
     .option('--raft-port <port>', 'Raft port of node 1; the other nodes use the next ports', '9192')
     .option('--http-port <port>', 'HTTP port of node 1; the other nodes use the next ports', '6092')
@@ -79,33 +79,33 @@ function collect(value: string, before: readonly string[] = []): readonly string
 }
 
 function unknownCommand(name: string): Failure {
-  const near = nearest(name, ['status', ...DEV_ACTIONS])
+  const near = nearestName(name, ['status', ...DEV_ACTIONS])
   const hint = near === undefined ? 'see chronik dev --help' : `did you mean ${near}?`
-  return usage(`there is no command "dev ${name}"; ${hint}`)
+  return usageError(`there is no command "dev ${name}"; ${hint}`)
 }
 
-async function run(given: Given, world: DevWorld): Promise<void> {
+async function run(given: Given, world: DevCliContext): Promise<void> {
   try {
     await runCluster(given, world)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    const dataDir = absolutePath(given.dataDir ?? DEFAULT_DIRECTORY, world)
-    throw new Failure(explainDisk(error, dataDir), { cause: error })
+    const dataDir = absolutePath(given.dataDir ?? DEFAULT_DEV_DIRECTORY, world)
+    throw new Failure(explainDiskError(error, dataDir), { cause: error })
   }
 }
 
-async function runCluster(given: Given, world: DevWorld): Promise<void> {
-  if (given.yes === true && given.reset !== true) throw usage('--yes needs --reset')
-  const asked = given.nodes === undefined ? undefined : wholeNumber(given.nodes, '--nodes', 1)
+async function runCluster(given: Given, world: DevCliContext): Promise<void> {
+  if (given.yes === true && given.reset !== true) throw usageError('--yes needs --reset')
+  const asked = given.nodes === undefined ? undefined : parseWholeNumber(given.nodes, '--nodes', 1)
   const env = await world.makeEnv()
   const directory = directoryOf(given, world, env.disk)
   const layout = (nodes: number) =>
     layoutOf({
       nodes,
       directory: directory.path,
-      kafkaPort: wholeNumber(given.kafkaPort, '--kafka-port', 1),
-      raftPort: wholeNumber(given.raftPort, '--raft-port', 1),
-      httpPort: wholeNumber(given.httpPort, '--http-port', 1),
+      kafkaPort: parseWholeNumber(given.kafkaPort, '--kafka-port', 1),
+      raftPort: parseWholeNumber(given.raftPort, '--raft-port', 1),
+      httpPort: parseWholeNumber(given.httpPort, '--http-port', 1),
     })
   // Validate the layout before --reset deletes anything.
   layout(asked ?? NODES_DEFAULT)
@@ -118,11 +118,11 @@ async function runCluster(given: Given, world: DevWorld): Promise<void> {
 }
 
 function directoryOf(
-  { dataDir = DEFAULT_DIRECTORY }: Pick<Given, 'dataDir'>,
-  world: DevWorld,
+  { dataDir = DEFAULT_DEV_DIRECTORY }: Pick<Given, 'dataDir'>,
+  world: DevCliContext,
   disk: ConstructorParameters<typeof DevDirectory>[1]['disk'],
 ): DevDirectory {
-  if (dataDir === '') throw usage('--data-dir: the path is empty')
+  if (dataDir === '') throw usageError('--data-dir: the path is empty')
   return new DevDirectory(absolutePath(dataDir, world), { disk, files: world.files, self: world.selfText })
 }
 
@@ -142,7 +142,7 @@ function status(world: World): Command {
     })
 }
 
-const WHICH = `directory of the cluster (default: the one that runs in ${USUAL_DIRECTORIES.join(' or ')})`
+const WHICH = `directory of the cluster (default: the one that runs in ${DEV_SEARCH_DIRECTORIES.join(' or ')})`
 
 interface ControlGiven {
   readonly dataDir?: string
@@ -177,7 +177,7 @@ function actionCommand(action: DevAction, world: World): Command {
       const here = world()
       const nodes = given.includes('all')
         ? ('all' as const)
-        : [...new Set(given.map((text) => wholeNumber(text, '<node>', 1)))]
+        : [...new Set(given.map((text) => parseWholeNumber(text, '<node>', 1)))]
       const { nodes: after = [] } = await control(here, self, { action, nodes })
       const { dataDir, dir } = self.optsWithGlobals<ControlGiven>()
       const undo = UNDO[action]
@@ -193,23 +193,23 @@ function actionCommand(action: DevAction, world: World): Command {
 }
 
 /** Sends a request to the running supervisor. Options may precede the subcommand: `chronik dev --data-dir x status`. */
-async function control(world: DevWorld, self: Command, request: ControlRequest) {
+async function control(world: DevCliContext, self: Command, request: ControlRequest) {
   const { dataDir, dir } = self.optsWithGlobals<ControlGiven>()
   const given = dataDir ?? dir
   const { disk } = await world.makeEnv()
-  const directories = (given === undefined ? USUAL_DIRECTORIES : [given]).map((path) =>
+  const directories = (given === undefined ? DEV_SEARCH_DIRECTORIES : [given]).map((path) =>
     directoryOf({ dataDir: path }, world, disk),
   )
   const running = await runningIn(world, directories)
   const [only] = running
   if (running.length > 1) {
-    const all = running.map(({ path }) => shownPath(path, world)).join(' and ')
-    throw usage(`development clusters run in ${all}; select one with --data-dir`)
+    const all = running.map(({ path }) => displayPath(path, world)).join(' and ')
+    throw usageError(`development clusters run in ${all}; select one with --data-dir`)
   }
-  const answer = only && (await askSupervisor(world.callHttp, only.note, request))
+  const answer = only && (await callSupervisor(world.callHttp, only.note, request))
   if (answer !== undefined) return answer
-  const shown = directories.map(({ path }) => shownPath(path, world)).join(' or ')
-  const flag = given === undefined || shown === DEFAULT_DIRECTORY ? '' : ` --data-dir ${shellWord(shown)}`
+  const shown = directories.map(({ path }) => displayPath(path, world)).join(' or ')
+  const flag = given === undefined || shown === DEFAULT_DEV_DIRECTORY ? '' : ` --data-dir ${shellWord(shown)}`
   const where = given === undefined ? ', or select another with --data-dir' : ''
   throw new Failure(`no development cluster runs in ${shown}; "${world.selfText} dev${flag}" starts one${where}`)
 }
@@ -219,16 +219,16 @@ async function control(world: DevWorld, self: Command, request: ControlRequest) 
  * A single note is not, because the caller's own request reveals whether it is stale.
  */
 async function runningIn(
-  world: DevWorld,
+  world: DevCliContext,
   directories: readonly DevDirectory[],
-): Promise<readonly { readonly path: string; readonly note: ControlNote }[]> {
-  const noted: { readonly path: string; readonly note: ControlNote }[] = []
+): Promise<readonly { readonly path: string; readonly note: SupervisorEndpoint }[]> {
+  const noted: { readonly path: string; readonly note: SupervisorEndpoint }[] = []
   for (const directory of directories) {
     const note = (await directory.readNote())?.control
     if (note !== undefined) noted.push({ path: directory.path, note })
   }
   if (noted.length < 2) return noted
-  const answers = await Promise.all(noted.map(({ note }) => askSupervisor(world.callHttp, note, { action: 'status' })))
+  const answers = await Promise.all(noted.map(({ note }) => callSupervisor(world.callHttp, note, { action: 'status' })))
   return noted.filter((_, i) => answers[i] !== undefined)
 }
 

@@ -6,7 +6,7 @@ import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { isSecretRecord } from '../../controller/metadata/metadata-records.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
-import { baseOffsetAt, batchesIn, isControlAt, maxTimestampAt } from '../../records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, isControlAt, maxTimestampAt } from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'
 import { BadBatchError, recordsOf } from '../../records/read.ts'
 import { FormatError } from '../../storage/byte-io.ts'
@@ -21,11 +21,11 @@ import {
 import { readWholeFile } from '../../storage/files.ts'
 import type { Output } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
-import { realDataWorld } from '../real-data-world.ts'
+import { realCliContext } from '../real-data-world.ts'
 import { jsonFromRecord } from '../record-text.ts'
 
 /** The command's I/O dependencies, which tests replace. */
-export interface DumpWorld {
+export interface DumpCliContext {
   readonly disk: Disk
   readonly workingDirectory: string
   readonly output: Output
@@ -44,11 +44,11 @@ Examples:
   chronik dump data/journal`
 
 export function command(): Command {
-  const { output } = realDataWorld()
+  const { output } = realCliContext()
   return dumpCommand({ disk: new NodeDisk(), workingDirectory: process.cwd(), output })
 }
 
-export function dumpCommand(world: DumpWorld): Command {
+export function dumpCommand(world: DumpCliContext): Command {
   return new Command('dump')
     .description("Prints the contents of a node's data files in readable form.")
     .argument('<path>', 'file or directory')
@@ -66,7 +66,7 @@ export function dumpCommand(world: DumpWorld): Command {
     )
 }
 
-type Job = DumpWorld & { readonly records: boolean }
+type Job = DumpCliContext & { readonly records: boolean }
 
 async function dump(path: string, job: Job): Promise<void> {
   const files = await filesAt(path.replace(/\/+$/, ''), job.disk)
@@ -135,7 +135,7 @@ const HIDDEN = new TextEncoder().encode('hidden')
 function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
   const [, topic = '', partition = '0'] = /([^/]+)-(\d+)\.\d+\/[^/]+$/.exec(path) ?? []
   try {
-    for (const at of batchesIn(bytes)) {
+    for (const at of batchPositionsIn(bytes)) {
       const marker = markerAt(bytes, at)
       if (marker !== undefined) {
         const { committed, ...ids } = marker

@@ -2,16 +2,22 @@
 // so they can be set before the group exists.
 
 import { Command } from 'commander'
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import { alterConfig, describeConfig } from '../../client/admin/configs.ts'
-import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
+import {
+  type KafkaConnectionOptions,
+  parseNameValueOption,
+  collectRepeatedOption,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
 import { groupConfigNotes } from '../notes/group-config-notes.ts'
-import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly config?: readonly string[]
   readonly resetConfig?: readonly string[]
   readonly json?: boolean
@@ -23,19 +29,19 @@ The group need not exist yet. Classic groups have no configs. "chronik group con
 Example:
   chronik group alter workers --config share.auto.offset.reset=earliest --config share.delivery.count.limit=3`
 
-export function alterGroupCommand(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('alter'), 'group'))
+export function alterGroupCommand(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('alter'), 'group'))
     .description('Changes the configs of a consumer group or share group.')
-    .option('-c, --config <name=value>', 'set a group config; may be repeated', collect)
-    .option('--reset-config <name>', 'reset a config to its default; may be repeated', collect)
+    .option('-c, --config <name=value>', 'set a group config; may be repeated', collectRepeatedOption)
+    .option('--reset-config <name>', 'reset a config to its default; may be repeated', collectRepeatedOption)
     .addHelpText('after', helpEnd)
     .action(async (name: string, given: Given) => {
       const { config = [], resetConfig = [] } = given
-      const configs = config.map((text) => assignment(text, '--config'))
+      const configs = config.map((text) => parseNameValueOption(text, '--config'))
       const changes = [...configs, ...resetConfig.map((key): [string, null] => [key, null])]
-      if (changes.length === 0) throw usage('nothing to change; give --config or --reset-config')
+      if (changes.length === 0) throw usageError('nothing to change; give --config or --reset-config')
       const repeated = changes.find(([key], i) => changes.findIndex(([other]) => other === key) < i)
-      if (repeated !== undefined) throw usage(`${repeated[0]} is given twice`)
+      if (repeated !== undefined) throw usageError(`${repeated[0]} is given twice`)
       const here = world()
       await withCluster(here, given, async (cluster) => {
         await alterConfig(cluster, { type: 'group', name }, Object.fromEntries(changes))
@@ -44,15 +50,15 @@ export function alterGroupCommand(world: () => DataWorld): Command {
           cluster,
           groupId: name,
           configs: new Map(configs),
-          suggest: (words, operand) => suggested(here, given, words, operand),
+          suggest: (words, operand) => suggestedCommand(here, given, words, operand),
         })
         for (const note of notes) here.say(note)
       })
     })
 }
 
-export function groupConfigsCommand(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('configs'), 'group'))
+export function groupConfigsCommand(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('configs'), 'group'))
     .description('Lists the configs of a consumer group or share group, including defaults.')
     .option('--json', 'print JSON lines')
     .action(async (name: string, given: Given) => {

@@ -2,34 +2,34 @@
 
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
-import { visibleText } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import {
-  byPlace,
+  compareTopicPartitions,
   describeGroup,
   type GroupProgress,
   groupProgress,
   uncommittedPartitions,
-  unstartedQueue,
+  emptyShareProgress,
 } from '../../client/admin/groups.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
-import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
-import { findHeldPartitions } from '../../client/transactions/held-partitions.ts'
+import { byTopic, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findShareOffsets, type SharePartitionProgress } from '../../client/share/admin-share-offsets.ts'
+import { findLsoBlockedPartitions } from '../../client/transactions/held-partitions.ts'
 import { plural } from '../terminal/amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
-import { heldBackNote } from '../notes/open-transaction-note.ts'
-import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
+import { openTransactionNote } from '../notes/open-transaction-note.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { type Cell, textTable } from '../terminal/text-table.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly json?: boolean
   readonly members?: boolean
 }
 
-type QueueRow = QueueProgress & Pick<GroupProgress, 'retained'> & { readonly waiting: number | null }
+type QueueRow = SharePartitionProgress & Pick<GroupProgress, 'retained'> & { readonly waiting: number | null }
 
 const helpEnd = `
 Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
@@ -39,8 +39,8 @@ attempts, and "dead-lettered" those among them that have a dead letter.
 A partition without a committed offset has no lag, because the consumer decides where it starts. A note counts these partitions and
 their records.`
 
-export function describeGroupCommand(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('describe'), 'group'))
+export function describeGroupCommand(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('describe'), 'group'))
     .description("Shows a group's type and members, and its offset and lag in each partition.")
     .option('--members', 'list the members and their assignments, instead of the partitions')
     .option('--json', 'print one JSON object')
@@ -50,12 +50,12 @@ export function describeGroupCommand(world: () => DataWorld): Command {
       await withCluster(here, given, async (cluster) => {
         const group = await describeGroup(cluster, groupId)
         const show = async (progress: readonly (GroupProgress | QueueRow)[], tables: () => string[]): Promise<void> => {
-          const heldBack = await findHeldPartitions(
+          const heldBack = await findLsoBlockedPartitions(
             cluster,
             progress.filter(({ lag }) => (lag ?? 0) > 0),
           )
           if (given.json === true) return here.output.write(`${JSON.stringify({ ...group, progress, heldBack })}\n`)
-          const note = heldBackNote(heldBack, suggested(here, given, 'transaction list'))
+          const note = openTransactionNote(heldBack, suggestedCommand(here, given, 'transaction list'))
           const body = given.members === true ? [members(group)] : [...tables(), ...uncommittedNote(group, progress)]
           return here.output.write([headOf(group), ...body, ...note].join('\n'))
         }
@@ -67,7 +67,7 @@ export function describeGroupCommand(world: () => DataWorld): Command {
         const progress = await groupProgress(cluster, group)
         if (group.state === 'Dead' && progress.length === 0) {
           throw new Failure(
-            `there is no group ${visibleText(groupId)} (${suggested(here, given, 'group list')} lists the groups)`,
+            `there is no group ${escapeControlCharacters(groupId)} (${suggestedCommand(here, given, 'group list')} lists the groups)`,
           )
         }
         return show(progress, () => [offsets(group, progress)])
@@ -82,12 +82,12 @@ export function groupTypeText(group: { readonly type: string; readonly protocolT
 }
 
 function headOf(group: DescribedGroup): string {
-  const protocol = group.protocol === '' ? '' : `  (${visibleText(group.protocol)})`
+  const protocol = group.protocol === '' ? '' : `  (${escapeControlCharacters(group.protocol)})`
   return [
-    `group     ${visibleText(group.groupId)}`,
+    `group     ${escapeControlCharacters(group.groupId)}`,
     `state     ${group.state}${protocol}`,
     `members   ${group.members.length}`,
-    `type      ${visibleText(groupTypeText(group))}`,
+    `type      ${escapeControlCharacters(groupTypeText(group))}`,
     '',
   ].join('\n')
 }
@@ -96,9 +96,11 @@ const hostOf = (clientHost: string): string => clientHost.replace(/^\//, '')
 
 function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): string {
   if (progress.length === 0) return 'the group has no committed offsets\n'
-  const owners = new Map(group.members.flatMap((member) => member.assignment.map((at) => [keyOf(at), member] as const)))
+  const owners = new Map(
+    group.members.flatMap((member) => member.assignment.map((at) => [clientPartitionKey(at), member] as const)),
+  )
   const rows = progress.map((at): Cell[] => {
-    const { memberId = '', clientHost = '' } = owners.get(keyOf(at)) ?? {}
+    const { memberId = '', clientHost = '' } = owners.get(clientPartitionKey(at)) ?? {}
     const figures = [at.committed ?? '-', at.end ?? '-', at.lag ?? '-']
     return [at.topic, at.partition, ...figures, memberId, hostOf(clientHost)]
   })
@@ -127,15 +129,18 @@ function uncommittedNote({ type }: DescribedGroup, progress: readonly Pick<Group
 async function queueRows(cluster: Cluster, group: DescribedGroup): Promise<QueueRow[]> {
   const known = await findShareOffsets(cluster, group.groupId)
   const started = known.filter(({ startOffset }) => startOffset !== null)
-  const rows = new Map(known.map((one) => [keyOf(one), queueRow(one)]))
+  const rows = new Map(known.map((one) => [clientPartitionKey(one), queueRow(one)]))
   for (const { topic, partition, retained } of await uncommittedPartitions(cluster, started, known)) {
     const at = { topic, partition }
-    rows.set(keyOf(at), { ...(rows.get(keyOf(at)) ?? queueRow(unstartedQueue(at))), retained })
+    rows.set(clientPartitionKey(at), {
+      ...(rows.get(clientPartitionKey(at)) ?? queueRow(emptyShareProgress(at))),
+      retained,
+    })
   }
-  return [...rows.values()].toSorted(byPlace)
+  return [...rows.values()].toSorted(compareTopicPartitions)
 }
 
-function queueRow(one: QueueProgress): QueueRow {
+function queueRow(one: SharePartitionProgress): QueueRow {
   const { lag, inFlight } = one
   return { ...one, waiting: lag === null || inFlight === null ? null : Math.max(0, lag - inFlight) }
 }
@@ -153,7 +158,7 @@ function queue(rows: readonly QueueRow[]): string {
   )
   const reasons = new Set(rows.flatMap(({ deadLetterError }) => deadLetterError ?? []))
   const notes = [...reasons].map(
-    (reason) => `records are waiting for dead letters that can't be written: ${visibleText(reason)}\n`,
+    (reason) => `records are waiting for dead letters that can't be written: ${escapeControlCharacters(reason)}\n`,
   )
   return [table, ...notes].join('\n')
 }
@@ -172,7 +177,7 @@ function members(group: DescribedGroup): string {
 
 /** `orders:0,3 payments:1` */
 function assignmentText(partitions: readonly TopicPartition[]): string {
-  const topics = byTopic(partitions.toSorted(byPlace)).map(
+  const topics = byTopic(partitions.toSorted(compareTopicPartitions)).map(
     ([topic, list]) => `${topic}:${list.map(({ partition }) => partition).join(',')}`,
   )
   return topics.join(' ') || 'none'

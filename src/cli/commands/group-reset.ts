@@ -1,7 +1,7 @@
 // `chronik group reset-offsets`: resets the offsets of an inactive group. Like Kafka's tool, it is a dry run without --execute.
 
 import { Command } from 'commander'
-import { byPlace, describeGroup, existingOf } from '../../client/admin/groups.ts'
+import { compareTopicPartitions, describeGroup, filterExistingPartitions } from '../../client/admin/groups.ts'
 import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -9,21 +9,27 @@ import type { Cluster } from '../../client/cluster.ts'
 import { checkMayCommit } from '../../client/admin/commit-authorization.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { commitOffsets, type CommittedOffset, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
-import { type PlannedOffset, planReset, type ResetTo } from '../../client/admin/offset-reset.ts'
+import { type PlannedOffset, planReset, type OffsetResetTarget } from '../../client/admin/offset-reset.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { type AccessOptions, collect, timeMs, withAccess, withCluster } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { visibleText } from '../../base/visible-text.ts'
-import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import {
+  type KafkaConnectionOptions,
+  collectRepeatedOption,
+  parseTimeOptionMs,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly topic?: readonly string[]
   readonly allTopics?: boolean
   readonly toEarliest?: boolean
@@ -50,10 +56,14 @@ Examples:
   chronik group reset-offsets billing --topic orders:0,3 --shift-by -100 --execute
   chronik group reset-offsets billing --all-topics --to-datetime 2026-01-31T12:00:00Z --execute`
 
-export function resetOffsets(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('reset-offsets'), 'group'))
+export function resetOffsetsCommand(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('reset-offsets'), 'group'))
     .description('Resets the offsets of a consumer group or share group that has no members.')
-    .option('--topic <name[:partitions]>', 'a whole topic, or some partitions as name:0,3; may be repeated', collect)
+    .option(
+      '--topic <name[:partitions]>',
+      'a whole topic, or some partitions as name:0,3; may be repeated',
+      collectRepeatedOption,
+    )
     .option('--all-topics', 'all partitions for which the group has committed offsets')
     .option('--to-earliest', 'reset to the log start offset')
     .option('--to-latest', 'reset to the log end offset')
@@ -70,7 +80,7 @@ export function resetOffsets(world: () => DataWorld): Command {
       const to = targetOf(given, here)
       const topics = topicsOf(given)
       if (given.execute === true && given.dryRun === true) {
-        throw usage('give either --dry-run or --execute')
+        throw usageError('give either --dry-run or --execute')
       }
       if (typeof to === 'object' && 'timestampMs' in to) {
         here.say(`target: the first record at or after ${formatLocalTime(to.timestampMs)}`)
@@ -93,62 +103,62 @@ export function resetOffsets(world: () => DataWorld): Command {
         }
         here.say(
           given.execute === true
-            ? `reset ${plural(planned.length, 'offset')} of ${visibleText(groupId)}`
+            ? `reset ${plural(planned.length, 'offset')} of ${escapeControlCharacters(groupId)}`
             : 'nothing was changed; add --execute to commit these offsets',
         )
       })
     })
 }
 
-function targetOf(given: Given, world: DataWorld): ResetTo {
+function targetOf(given: Given, world: CliContext): OffsetResetTarget {
   const { toEarliest, toLatest, toOffset, toDatetime, shiftBy } = given
-  const targets: ResetTo[] = []
+  const targets: OffsetResetTarget[] = []
   if (toEarliest === true) targets.push('earliest')
   if (toLatest === true) targets.push('latest')
-  if (toOffset !== undefined) targets.push({ offset: wholeNumber(toOffset, '--to-offset') })
+  if (toOffset !== undefined) targets.push({ offset: parseWholeNumber(toOffset, '--to-offset') })
   if (toDatetime !== undefined) {
-    targets.push({ timestampMs: timeMs(toDatetime, '--to-datetime', world) })
+    targets.push({ timestampMs: parseTimeOptionMs(toDatetime, '--to-datetime', world) })
   }
   if (shiftBy !== undefined) targets.push({ shiftBy: shiftOf(shiftBy) })
   const [target, another] = targets
   if (target !== undefined && another === undefined) return target
-  throw usage('give exactly one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by')
+  throw usageError('give exactly one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by')
 }
 
 function shiftOf(text: string): number {
   const count = Number(text)
   if (/^[+-]?\d+$/.test(text) && Number.isSafeInteger(count)) return count
-  throw usage(`--shift-by: ${text} is not a whole number`)
+  throw usageError(`--shift-by: ${text} is not a whole number`)
 }
 
-interface Wanted {
+interface TopicSelection {
   readonly name: string
   /** Undefined means all partitions. */
   readonly partitions: readonly number[] | undefined
 }
 
 /** Returns undefined for --all-topics, which means all topics for which the group has committed offsets. */
-function topicsOf({ topic = [], allTopics }: Given): readonly Wanted[] | undefined {
+function topicsOf({ topic = [], allTopics }: Given): readonly TopicSelection[] | undefined {
   if ((allTopics === true) === topic.length > 0) {
-    throw usage('give either --topic NAME or --all-topics')
+    throw usageError('give either --topic NAME or --all-topics')
   }
   if (allTopics === true) return undefined
   return topic.map((text) => {
     const [name = '', list] = text.split(':')
-    return { name, partitions: list?.split(',').map((index) => wholeNumber(index, '--topic')) }
+    return { name, partitions: list?.split(',').map((index) => parseWholeNumber(index, '--topic')) }
   })
 }
 
 /** Describes the group, and fails if it has members. Returns undefined if the group does not exist. */
 async function emptyGroup(
-  world: DataWorld,
+  world: CliContext,
   given: Given,
   cluster: Cluster,
   groupId: string,
 ): Promise<DescribedGroup | undefined> {
   try {
     const group = await describeGroup(cluster, groupId)
-    if (group.members.length > 0) throw hasMembers(world, given, group, 'reset its offsets')
+    if (group.members.length > 0) throw groupHasMembersFailure(world, given, group, 'reset its offsets')
     return group.state === 'Dead' ? undefined : group
   } catch (error) {
     // A group that does not exist yet can be given initial offsets.
@@ -170,7 +180,7 @@ function storeOf(
   { share = false }: Given,
 ): OffsetStore {
   if (share && group !== undefined && group.type !== 'share') {
-    throw new Failure(`${visibleText(groupId)} is a ${group.type} group, not a share group`)
+    throw new Failure(`${escapeControlCharacters(groupId)} is a ${group.type} group, not a share group`)
   }
   if (share || group?.type === 'share') {
     return {
@@ -190,9 +200,9 @@ function storeOf(
 }
 
 /** Builds the error for a group that still has members. `what` names the refused action, such as "delete it". */
-export function hasMembers(
-  world: DataWorld,
-  given: AccessOptions,
+export function groupHasMembersFailure(
+  world: CliContext,
+  given: KafkaConnectionOptions,
   { groupId, members, type }: DescribedGroup,
   what: string,
 ): Failure {
@@ -200,21 +210,23 @@ export function hasMembers(
   const where = hosts.length === 0 ? '' : `, at ${hosts.slice(0, 3).join(', ')}`
   const timeout = type === 'classic' ? 'its session.timeout.ms' : `the group's ${type}.session.timeout.ms`
   return new Failure(
-    `group ${visibleText(groupId)} has ${plural(members.length, 'member')}${where}; stop its consumers before you ${what} ` +
-      `(${suggested(world, given, 'group describe', groupId)} lists them; a killed consumer remains until ${timeout} expires)`,
+    `group ${escapeControlCharacters(groupId)} has ${plural(members.length, 'member')}${where}; stop its consumers before you ${what} ` +
+      `(${suggestedCommand(world, given, 'group describe', groupId)} lists them; a killed consumer remains until ${timeout} expires)`,
   )
 }
 
 async function partitionsOf(
   cluster: Cluster,
   groupId: string,
-  topics: readonly Wanted[] | undefined,
+  topics: readonly TopicSelection[] | undefined,
   committed: readonly CommittedOffset[],
 ): Promise<readonly TopicPartition[]> {
   if (topics === undefined) {
-    const existing = await existingOf(cluster, committed)
-    if (existing.length > 0) return existing.toSorted(byPlace)
-    throw new Failure(`group ${visibleText(groupId)} has no committed offsets; name its topics with --topic`)
+    const existing = await filterExistingPartitions(cluster, committed)
+    if (existing.length > 0) return existing.toSorted(compareTopicPartitions)
+    throw new Failure(
+      `group ${escapeControlCharacters(groupId)} has no committed offsets; name its topics with --topic`,
+    )
   }
   const names = [...new Set(topics.map(({ name }) => name))]
   const described = await describeTopics(cluster, names)
@@ -229,7 +241,7 @@ async function partitionsOf(
       chosen.set(`${name} ${partition}`, { topic: name, partition })
     }
   }
-  return [...chosen.values()].toSorted(byPlace)
+  return [...chosen.values()].toSorted(compareTopicPartitions)
 }
 
 /** Fails for a partition that can't be shifted. */

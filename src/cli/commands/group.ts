@@ -2,24 +2,24 @@
 
 import { Command, Option } from 'commander'
 import { deleteGroup, describeGroup, listAllGroups } from '../../client/admin/groups.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { realDataWorld } from '../real-data-world.ts'
-import { visibleText } from '../../base/visible-text.ts'
-import { withTarget } from '../kafka-spellings.ts'
+import type { CliContext } from '../data-world.ts'
+import { realCliContext } from '../real-data-world.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
 import { textTable } from '../terminal/text-table.ts'
 import { alterGroupCommand, groupConfigsCommand } from './group-config.ts'
 import { describeGroupCommand, groupTypeText } from './group-describe.ts'
-import { hasMembers, resetOffsets } from './group-reset.ts'
+import { groupHasMembersFailure, resetOffsetsCommand } from './group-reset.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly json?: boolean
   readonly type?: string
 }
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   const group = new Command('group').description(
     'Lists, describes, configures and deletes consumer groups and share groups, and resets their offsets.',
   )
@@ -28,12 +28,12 @@ export function command(world: () => DataWorld = realDataWorld): Command {
   group.addCommand(alterGroupCommand(world))
   group.addCommand(groupConfigsCommand(world))
   group.addCommand(remove(world))
-  group.addCommand(resetOffsets(world))
+  group.addCommand(resetOffsetsCommand(world))
   return group
 }
 
-function list(world: () => DataWorld): Command {
-  return withAccess(new Command('list'))
+function list(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('list'))
     .description('Lists the groups.')
     .addOption(new Option('--type <type>', 'list only groups of this type').choices(['classic', 'consumer', 'share']))
     .option('--json', 'print JSON lines')
@@ -53,14 +53,14 @@ function list(world: () => DataWorld): Command {
     })
 }
 
-function remove(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('delete'), 'group'))
+function remove(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('delete'), 'group'))
     .description('Deletes a group that has no members, and its committed offsets.')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (groupId: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
+    .action(async (groupId: string, given: KafkaConnectionOptions & { readonly yes?: boolean }, self: Command) => {
       const here = world()
       if (given.yes !== true) {
-        const question = `Delete group ${visibleText(groupId)} and its committed offsets?`
+        const question = `Delete group ${escapeControlCharacters(groupId)} and its committed offsets?`
         await confirm(here, { question, command: self })
       }
       await withCluster(here, given, async (cluster) => {
@@ -68,9 +68,9 @@ function remove(world: () => DataWorld): Command {
           await deleteGroup(cluster, groupId)
         } catch (error) {
           if (!(error instanceof KafkaError) || error.error !== 'NON_EMPTY_GROUP') throw error
-          throw hasMembers(here, given, await describeGroup(cluster, groupId), 'delete it')
+          throw groupHasMembersFailure(here, given, await describeGroup(cluster, groupId), 'delete it')
         }
       })
-      here.say(`deleted ${visibleText(groupId)}`)
+      here.say(`deleted ${escapeControlCharacters(groupId)}`)
     })
 }

@@ -7,7 +7,7 @@ import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { Chronik } from '../../server/chronik.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { command as consume } from './consume.ts'
@@ -43,7 +43,7 @@ function start(
   const ended = Promise.withResolvers<void>()
   const taken = Promise.withResolvers<void>()
   let listener = (): void => undefined
-  const world: DataWorld = {
+  const world: CliContext = {
     programProblem: () => assert.fail('no program is run'),
     startJob: () => assert.fail('no program is run'),
     environment: { CHRONIK_BOOTSTRAP: node.bootstrap },

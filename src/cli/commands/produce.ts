@@ -7,21 +7,27 @@ import type { ProducerOptions } from '../../client/producer/producer-options.ts'
 import { CODECS, type Codec } from '../../records/codecs.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RepeatableInput } from '../../env/node/repeatable-input.ts'
-import { positive, wholeNumber } from '../../base/given-values.ts'
-import { withHttp } from '../connect/admin-client.ts'
-import { assignment, collect, timeoutMsOf, withAccess, withCluster } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
+import { parsePositiveNumber, parseWholeNumber } from '../../base/given-values.ts'
+import { addHttpOptions } from '../connect/admin-client.ts'
+import {
+  parseNameValueOption,
+  collectRepeatedOption,
+  timeoutMsOf,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
 import { formatOption, type FormatOptions, separatorOf } from '../format-options.ts'
-import { Failure, usage } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
-import { realDataWorld } from '../real-data-world.ts'
-import { withTarget } from '../kafka-spellings.ts'
+import { realCliContext } from '../real-data-world.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
 import { produceInTransaction, TRANSACTIONAL_ID_PREFIX, type TransactionPlan } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
-import { mismatchWarning } from '../produce/expected-encoding.ts'
+import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
-import { type InputFormat, takesAnything } from '../produce/record-input.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { type InputFormat, acceptsAnyInput } from '../produce/record-input.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
 interface Given extends EncodingOptions, FormatOptions {
   readonly keySeparator?: string
@@ -78,9 +84,9 @@ Examples:
   chronik produce orders orders.txt --transaction
   chronik consume orders --json --until-end | chronik produce copy --json`
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   const note = '; created if auto.create.topics.enable is true'
-  return withHttp(withAccess(withTarget(new Command('produce'), 'topic', { note })))
+  return addHttpOptions(addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('produce'), 'topic', { note })))
     .description('Sends lines to a topic, one record each.')
     .argument('[file]', 'the file to send (default: standard input)')
     .option('-k, --key-separator <text>', 'split each line into key and value at this text')
@@ -101,7 +107,7 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option('--trim', 'read lines as text: trim white space and skip blank lines')
     .option('--encoding <name>', 'encoding of input that is not UTF-8, such as windows-1252 (Latin-1)')
     .option('-p, --partition <number>', 'send to this partition (default: by key, or spread over all)')
-    .option('-H, --header <name=value>', 'add a header to every record; may be repeated', collect)
+    .option('-H, --header <name=value>', 'add a header to every record; may be repeated', collectRepeatedOption)
     .addOption(new Option('-z, --codec <codec>', 'compression codec').choices(CODECS).default('none'))
     .addOption(
       new Option('--acks <acks>', 'acknowledgements required for a write').choices(['all', '1', '0']).default('all'),
@@ -128,11 +134,11 @@ export function command(world: () => DataWorld = realDataWorld): Command {
           : await (await import('../produce/encoding.ts')).ProduceEncoding.open(here, given, plain.kind)
       const format = encoder === undefined ? plain : { ...plain, encoder }
       try {
-        if (here.inputFile !== undefined && !takesAnything(format)) {
+        if (here.inputFile !== undefined && !acceptsAnyInput(format)) {
           await checkInputFile(here, format, given.quiet === true)
         }
         await withCluster(here, given, async (cluster) => {
-          const checked = { ...format, inspect: await mismatchWarning(here, cluster, given, topic) }
+          const checked = { ...format, inspect: await createEncodingMismatchWarner(here, cluster, given, topic) }
           await (transaction === undefined
             ? produceLines(here, cluster, given, checked)
             : produceInTransaction(here, cluster, checked, transaction))
@@ -145,21 +151,21 @@ export function command(world: () => DataWorld = realDataWorld): Command {
 
 function checkSchemaOptions(given: Given): void {
   if (given.schema === undefined && (given.schemaVersion ?? given.message) !== undefined)
-    throw usage('--schema-version and --message need --schema')
+    throw usageError('--schema-version and --message need --schema')
   if (given.keySchema === undefined && (given.keySchemaVersion ?? given.keyMessage) !== undefined)
-    throw usage('--key-schema-version and --key-message need --key-schema')
+    throw usageError('--key-schema-version and --key-message need --key-schema')
   if (
     (given.keySchema ?? given.keyFormat) !== undefined &&
     (given.json ?? given.keySeparator ?? given.keyColumn) === undefined
   ) {
     const option = given.keySchema === undefined ? '--key-format' : '--key-schema'
-    throw usage(`${option} needs keys; give --key-separator, --key-column or --json`)
+    throw usageError(`${option} needs keys; give --key-separator, --key-column or --json`)
   }
 }
 
-function readingFrom(path: string, world: DataWorld): DataWorld {
+function readingFrom(path: string, world: CliContext): CliContext {
   const file = opened(path)
-  if (file === undefined) throw usage(`${path} is not a regular file; pipe its content to standard input`)
+  if (file === undefined) throw usageError(`${path} is not a regular file; pipe its content to standard input`)
   // A file of size 0 may still have content that the OS generates on read, so it is treated as a stream.
   const inputFile = file.bytes > 0 ? file : undefined
   return { ...world, input: file.read(), inputFile, inputIsTerminal: false }
@@ -170,7 +176,7 @@ function opened(path: string): RepeatableInput | undefined {
     return RepeatableInput.open(path)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    if (error.code === 'ENOENT') throw usage(`there is no file ${path}`)
+    if (error.code === 'ENOENT') throw usageError(`there is no file ${path}`)
     throw new Failure(`can't read the file: ${error.message}`, { cause: error })
   }
 }
@@ -180,23 +186,24 @@ function formatOf(topic: string, given: Given): InputFormat {
   const { keyColumn, headerLine, lastLine, keyFormat, valueFormat } = given
   const [keySeparator, delimiter] = [separatorOf(given.keySeparator), separatorOf(given.delimiter)]
   const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
-  if (csv && hasBinaryValues) throw usage('with --csv, each value is a JSON object; omit --value-format')
-  if (json && csv) throw usage('give either --json or --csv')
-  if (json && keySeparator !== undefined) throw usage('with --json, the key is the "key" field; omit --key-separator')
-  if (csv && keySeparator !== undefined) throw usage('with --csv, use --key-column instead of --key-separator')
+  if (csv && hasBinaryValues) throw usageError('with --csv, each value is a JSON object; omit --value-format')
+  if (json && csv) throw usageError('give either --json or --csv')
+  if (json && keySeparator !== undefined)
+    throw usageError('with --json, the key is the "key" field; omit --key-separator')
+  if (csv && keySeparator !== undefined) throw usageError('with --csv, use --key-column instead of --key-separator')
   if (!csv && (keyColumn ?? delimiter ?? headerLine ?? lastLine) !== undefined)
-    throw usage('--key-column, --delimiter, --header-line and --last-line need --csv')
-  if (keySeparator === '') throw usage('--key-separator is empty')
-  if (delimiter !== undefined && delimiter.length !== 1) throw usage('--delimiter must be a single character')
-  if ((json || csv) && trim) throw usage('--json and --csv already trim white space; omit --trim')
+    throw usageError('--key-column, --delimiter, --header-line and --last-line need --csv')
+  if (keySeparator === '') throw usageError('--key-separator is empty')
+  if (delimiter !== undefined && delimiter.length !== 1) throw usageError('--delimiter must be a single character')
+  if ((json || csv) && trim) throw usageError('--json and --csv already trim white space; omit --trim')
   if (encoding !== undefined && !json && !csv && !trim && given.schema === undefined) {
-    throw usage('--encoding needs --trim, --json or --csv; without them, lines are sent as raw bytes')
+    throw usageError('--encoding needs --trim, --json or --csv; without them, lines are sent as raw bytes')
   }
   const headers = header.map((text) => {
-    const [name, value] = assignment(text, '--header')
+    const [name, value] = parseNameValueOption(text, '--header')
     return { key: Buffer.from(name), value: Buffer.from(value) }
   })
-  const index = partition === undefined ? undefined : wholeNumber(partition, '--partition')
+  const index = partition === undefined ? undefined : parseWholeNumber(partition, '--partition')
   const kind = json ? 'json' : csv ? 'csv' : undefined
   return {
     topic,
@@ -214,13 +221,14 @@ function formatOf(topic: string, given: Given): InputFormat {
 }
 
 function tableLinesOf(given: Given): Pick<InputFormat, 'headerLine' | 'lastLine'> {
-  const headerLine = given.headerLine === undefined ? undefined : wholeNumber(given.headerLine, '--header-line', 1)
+  const headerLine = given.headerLine === undefined ? undefined : parseWholeNumber(given.headerLine, '--header-line', 1)
   if (given.lastLine === undefined) return { headerLine }
-  const lastLine = given.lastLine === 'end' ? Infinity : wholeNumber(given.lastLine, '--last-line', headerLine ?? 1)
+  const lastLine =
+    given.lastLine === 'end' ? Infinity : parseWholeNumber(given.lastLine, '--last-line', headerLine ?? 1)
   return { headerLine, lastLine }
 }
 
-async function produceLines(world: DataWorld, cluster: Cluster, given: Given, format: InputFormat): Promise<void> {
+async function produceLines(world: CliContext, cluster: Cluster, given: Given, format: InputFormat): Promise<void> {
   const producer = new Producer(cluster, producerOptions(given))
   const sender = new InputSender(world, format, given.quiet === true)
   const { tally } = sender
@@ -247,7 +255,7 @@ async function produceLines(world: DataWorld, cluster: Cluster, given: Given, fo
 }
 
 /** The first Ctrl-C ends the input and waits for acknowledgements. A second one aborts the producer. */
-function onStop(world: DataWorld, producer: Producer, sender: InputSender): () => void {
+function onStop(world: CliContext, producer: Producer, sender: InputSender): () => void {
   const { clock } = world.env
   let firstAtMs: number | undefined
   return world.onStop(() => {
@@ -263,22 +271,23 @@ function onStop(world: DataWorld, producer: Producer, sender: InputSender): () =
 }
 
 /** Returns undefined if no transaction was requested. */
-function transactionOf(world: DataWorld, given: Given): TransactionPlan | undefined {
+function transactionOf(world: CliContext, given: Given): TransactionPlan | undefined {
   const { transactionalId, transactionTimeout: timeout } = given
   if (given.transaction !== true && transactionalId === undefined) {
-    if (timeout !== undefined) throw usage('--transaction-timeout needs --transaction')
+    if (timeout !== undefined) throw usageError('--transaction-timeout needs --transaction')
     return undefined
   }
-  if (given.acks !== 'all') throw usage('a transaction needs --acks all')
-  if (transactionalId === '') throw usage('--transactional-id is empty')
-  const timeoutMs = timeout === undefined ? undefined : Math.ceil(positive(timeout, '--transaction-timeout') * 1000)
-  if ((timeoutMs ?? 0) > TIMEOUT_MS_MAX) throw usage(`--transaction-timeout: ${timeout} is too long`)
+  if (given.acks !== 'all') throw usageError('a transaction needs --acks all')
+  if (transactionalId === '') throw usageError('--transactional-id is empty')
+  const timeoutMs =
+    timeout === undefined ? undefined : Math.ceil(parsePositiveNumber(timeout, '--transaction-timeout') * 1000)
+  if ((timeoutMs ?? 0) > TIMEOUT_MS_MAX) throw usageError(`--transaction-timeout: ${timeout} is too long`)
   return {
     transactionalId,
     timeoutMs,
     producer: producerOptions(given),
     quiet: given.quiet === true,
-    suggest: (words, ...operands) => suggested(world, given, words, ...operands),
+    suggest: (words, ...operands) => suggestedCommand(world, given, words, ...operands),
   }
 }
 

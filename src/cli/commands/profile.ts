@@ -2,16 +2,16 @@
 
 import { Command } from 'commander'
 import { NodeDisk } from '../../env/node/node-disk.ts'
-import type { DataWorld } from '../data-world.ts'
-import { EXAMPLE, profilesPath, type ProfileWorld, readProfiles } from '../connect/profiles.ts'
-import { realDataWorld } from '../real-data-world.ts'
+import type { CliContext } from '../data-world.ts'
+import { EXAMPLE_PROFILE, profilesPath, type ProfileCliContext, readProfiles } from '../connect/profiles.ts'
+import { realCliContext } from '../real-data-world.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-type World = ProfileWorld & Pick<DataWorld, 'output' | 'say'>
+type World = ProfileCliContext & Pick<CliContext, 'output' | 'say'>
 
 const helpEnd = `
 The file is $CHRONIK_PROFILES, or chronik/profiles.toml in $XDG_CONFIG_HOME or ~/.config. Create it in an editor:
-${EXAMPLE.replaceAll(/^/gm, '  ')}
+${EXAMPLE_PROFILE.replaceAll(/^/gm, '  ')}
 
 Then:
   chronik topic list --profile production
@@ -26,7 +26,7 @@ export function command(world: () => World = realWorld): Command {
       const profiles = await readProfiles(here)
       const path = profilesPath(here)
       if (profiles.size === 0) {
-        return here.say(`there are no profiles; define them in ${path}, like this:\n\n${EXAMPLE}`)
+        return here.say(`there are no profiles; define them in ${path}, like this:\n\n${EXAMPLE_PROFILE}`)
       }
       const rows = [...profiles].map(([name, { bootstrap = '-', http = '-' }]) => [name, bootstrap, http])
       await here.output.write(textTable(['profile', 'bootstrap', 'http'], rows))
@@ -35,5 +35,5 @@ export function command(world: () => World = realWorld): Command {
 }
 
 function realWorld(): World {
-  return { ...realDataWorld(), workingDirectory: process.cwd(), disk: new NodeDisk() }
+  return { ...realCliContext(), workingDirectory: process.cwd(), disk: new NodeDisk() }
 }

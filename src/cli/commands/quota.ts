@@ -1,15 +1,15 @@
 // `chronik quota`: sets, lists and removes client quotas.
 
 import { Command } from 'commander'
-import { amountIn } from '../../base/config/amount.ts'
-import { usage } from '../../base/failure.ts'
+import { parseAmountInConfigUnit } from '../../base/config/amount.ts'
+import { usageError } from '../../base/failure.ts'
 import { alterQuotas, type ListedQuotas, listQuotas } from '../../client/admin/quotas.ts'
 import { type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { realDataWorld } from '../real-data-world.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import type { CliContext } from '../data-world.ts'
+import { realCliContext } from '../real-data-world.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
 const EVERYBODY = '*'
@@ -34,7 +34,7 @@ const QUOTAS = {
 type QuotaOption = keyof typeof QUOTAS
 const OPTIONS = Object.keys(QUOTAS) as QuotaOption[]
 
-interface Whose extends AccessOptions {
+interface EntityOptions extends KafkaConnectionOptions {
   readonly user?: string
   readonly clientId?: string
   readonly ip?: string
@@ -49,7 +49,7 @@ Examples:
   chronik quota set --user alice --produce none
   chronik quota remove --user alice`
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   const quota = new Command('quota').description('Sets, lists and removes client quotas.')
   quota.addCommand(set(world))
   quota.addCommand(list(world))
@@ -57,19 +57,19 @@ export function command(world: () => DataWorld = realDataWorld): Command {
   return quota.addHelpText('after', EXAMPLES)
 }
 
-function withWhose(command: Command): Command {
-  return withAccess(command)
+function addEntityOptions(command: Command): Command {
+  return addKafkaConnectionOptions(command)
     .option('-u, --user <name>', "a user; '*' is the default for users without their own quota")
     .option('-c, --client-id <name>', "a client id, alone or with --user; '*' selects the default quota")
     .option('--ip <address>', "an IP address; '*' selects the default quota")
 }
 
-function set(world: () => DataWorld): Command {
-  const command = withWhose(new Command('set')).description(
+function set(world: () => CliContext): Command {
+  const command = addEntityOptions(new Command('set')).description(
     `Sets the given quotas and keeps the others. The value "${NONE}" removes a quota.`,
   )
   for (const option of OPTIONS) command.option(`--${option} <amount>`, QUOTAS[option].what)
-  return command.action(async (given: Whose & { readonly [Name in QuotaOption]?: string }) => {
+  return command.action(async (given: EntityOptions & { readonly [Name in QuotaOption]?: string }) => {
     const entity = entityOf(given)
     const changes = Object.fromEntries(
       OPTIONS.flatMap((option) => {
@@ -78,7 +78,7 @@ function set(world: () => DataWorld): Command {
       }),
     )
     if (Object.keys(changes).length === 0) {
-      throw usage(`give at least one quota: ${OPTIONS.map((option) => `--${option}`).join(', ')}`)
+      throw usageError(`give at least one quota: ${OPTIONS.map((option) => `--${option}`).join(', ')}`)
     }
     const here = world()
     await withCluster(here, given, (cluster) => alterQuotas(cluster, entity, changes))
@@ -86,11 +86,11 @@ function set(world: () => DataWorld): Command {
   })
 }
 
-function list(world: () => DataWorld): Command {
-  return withWhose(new Command('list'))
+function list(world: () => CliContext): Command {
+  return addEntityOptions(new Command('list'))
     .description('Lists the quotas, or those of one user, client id or address.')
     .option('--json', 'print JSON lines')
-    .action(async (given: Whose & { readonly json?: boolean }) => {
+    .action(async (given: EntityOptions & { readonly json?: boolean }) => {
       const here = world()
       const all = await withCluster(here, given, listQuotas)
       const asked = Object.entries(givenEntity(given))
@@ -110,18 +110,18 @@ function list(world: () => DataWorld): Command {
     })
 }
 
-function remove(world: () => DataWorld): Command {
-  return withWhose(new Command('remove'))
+function remove(world: () => CliContext): Command {
+  return addEntityOptions(new Command('remove'))
     .description('Removes all quotas of a user, a client id or an address.')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (given: Whose & { readonly yes?: boolean }, self: Command) => {
+    .action(async (given: EntityOptions & { readonly yes?: boolean }, self: Command) => {
       const entity = entityOf(given)
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const key = quotaEntityKey(entity)
         const found = (await listQuotas(cluster)).find((one) => quotaEntityKey(one.entity) === key)
         if (found === undefined) {
-          here.say(`no quotas match; ${suggested(here, given, 'quota list')} lists all quotas`)
+          here.say(`no quotas match; ${suggestedCommand(here, given, 'quota list')} lists all quotas`)
           return
         }
         if (given.yes !== true) {
@@ -135,7 +135,7 @@ function remove(world: () => DataWorld): Command {
     })
 }
 
-function givenEntity({ user, clientId, ip }: Whose): QuotaEntity {
+function givenEntity({ user, clientId, ip }: EntityOptions): QuotaEntity {
   const nameIn = (text: string): string | null => (text === EVERYBODY ? null : text)
   return {
     ...(user === undefined ? {} : { user: nameIn(user) }),
@@ -144,19 +144,19 @@ function givenEntity({ user, clientId, ip }: Whose): QuotaEntity {
   }
 }
 
-function entityOf(given: Whose): QuotaEntity {
+function entityOf(given: EntityOptions): QuotaEntity {
   const entity = givenEntity(given)
   if (Object.keys(entity).length > 0) return entity
-  throw usage('give the quota entity: --user, --client-id, both, or --ip')
+  throw usageError('give the quota entity: --user, --client-id, both, or --ip')
 }
 
 function amountOf(option: QuotaOption, text: string): number | null {
   if (text === NONE) return null
   const { name, unit } = QUOTAS[option]
-  const amount = unit === 'bytes/s' ? amountIn('bytes', text) : Number(text)
+  const amount = unit === 'bytes/s' ? parseAmountInConfigUnit('bytes', text) : Number(text)
   if (amount !== undefined && amount > 0) return amount
   const example = unit === 'bytes/s' ? '5MB' : '25'
-  throw usage(`--${option}: "${text}" is not a valid ${name}; give an amount such as ${example}, or ${NONE}`)
+  throw usageError(`--${option}: "${text}" is not a valid ${name}; give an amount such as ${example}, or ${NONE}`)
 }
 
 /** `user alice, each client id` */

@@ -7,14 +7,14 @@ import { after, before, test } from 'node:test'
 import { hostPort } from '../../base/hosts.ts'
 import { temporaryDirectory } from '../../env/node/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type Run } from '../testing/run-command.ts'
+import { commandsFor, type CommandRunResult } from '../testing/run-command.ts'
 
 const TOKEN = 'the-token-of-the-nodes'
 
 let nodes: readonly [Chronik, Chronik]
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>
-let atOld: (args: string) => Promise<Run>
-let atNew: (args: string) => Promise<Run>
+let atOld: (args: string) => Promise<CommandRunResult>
+let atNew: (args: string) => Promise<CommandRunResult>
 
 before(async () => {
   directory = await temporaryDirectory()
@@ -87,7 +87,7 @@ test('a second cluster gets the data of the first, and existing data is not over
 })
 
 /** The `--at` option that a message suggests, as one argument. */
-function suggestedAt({ said }: Run): string {
+function suggestedAt({ said }: CommandRunResult): string {
   const [, day, time, zone] = /--at "(\S+) (\S+) (\S+)"/.exec(said) ?? assert.fail(said)
   return `--at ${day}T${time}${zone}`
 }

@@ -2,22 +2,39 @@
 
 import { Command } from 'commander'
 import type { OpenBackup } from '../../backup/open-backup.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
-import { RESTORED_FROM, RESTORING, type TopicChoice } from '../../restore/chosen-topics.ts'
+import { RESTORED_FROM, RESTORING, type RestoreTopicSelection } from '../../restore/chosen-topics.ts'
 import { isDamagedCopy, type RestoreFailure } from '../../restore/restore-failures.ts'
 import { RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup/backup-copy.ts'
-import { type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup/backup-options.ts'
-import { withOpenStore, withStore } from '../backup/backup-store.ts'
-import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
-import { abortedLines, planText, summaryText } from '../backup/restore-report.ts'
+import {
+  DamagedCopy,
+  type BackupCopyOptions,
+  formatTimeToSecond,
+  addBackupCopyOptions,
+  withOpenCopy,
+} from '../backup/backup-copy.ts'
+import {
+  type BackupCliContext,
+  realBackupCliContext,
+  loadBackupSealer,
+  addBackupNameAndKeyOptions,
+} from '../backup/backup-options.ts'
+import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import {
+  type KafkaConnectionOptions,
+  parseNameValueOption,
+  collectRepeatedOption,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
+import { abortedTransactionLines, restorePlanText, restoreSummaryText } from '../backup/restore-report.ts'
 
-interface Given extends GivenCopy, AccessOptions {
+interface Given extends BackupCopyOptions, KafkaConnectionOptions {
   readonly topic?: readonly string[]
   readonly rename?: readonly string[]
   readonly replicationFactor?: string
@@ -25,7 +42,7 @@ interface Given extends GivenCopy, AccessOptions {
   readonly dryRun?: boolean
 }
 
-const SAY_MS = 10_000
+const PROGRESS_INTERVAL_MS = 10_000
 
 const helpEnd = `
 The cluster may have other addresses and another number of nodes than the one that was backed up. Topics keep their offsets and their
@@ -38,24 +55,26 @@ Examples:
   chronik restore -b node1:9092 --store s3://bucket/prefix --config chronik.toml --key-file backup.key
   chronik restore -b node1:9092 --store /mnt/backups --at 2026-01-31T12:00 --topic orders --rename orders=orders-restored`
 
-export function command(world: () => BackupWorld = realBackupWorld): Command {
-  return withCopy(withName(withStore(withAccess(new Command('restore')))))
+export function command(world: () => BackupCliContext = realBackupCliContext): Command {
+  return addBackupCopyOptions(
+    addBackupNameAndKeyOptions(addStoreOptions(addKafkaConnectionOptions(new Command('restore')))),
+  )
     .description('Restores a backup into a running cluster.')
-    .option('--topic <name>', 'restore only this topic and its committed offsets; repeatable', collect)
-    .option('--rename <old=new>', 'restore a topic under another name; repeatable', collect)
+    .option('--topic <name>', 'restore only this topic and its committed offsets; repeatable', collectRepeatedOption)
+    .option('--rename <old=new>', 'restore a topic under another name; repeatable', collectRepeatedOption)
     .option(
       '--replication-factor <number>',
       'replication factor of all restored topics (default: as in the backup, adjusted to the number of nodes)',
     )
-    .option('--topic-config <name=value>', 'set this config on all restored topics; repeatable', collect)
+    .option('--topic-config <name=value>', 'set this config on all restored topics; repeatable', collectRepeatedOption)
     .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
     .addHelpText('after', helpEnd)
     .action((given: Given) => run(world(), given))
 }
 
-async function run(world: BackupWorld, given: Given): Promise<void> {
+async function run(world: BackupCliContext, given: Given): Promise<void> {
   const choice = choiceOf(given)
-  const sealer = await sealerOf(world, given)
+  const sealer = await loadBackupSealer(world, given)
   await withOpenStore(world, given, (store) =>
     withOpenCopy(world, { store, given }, (backup) => {
       world.say(introOf(backup))
@@ -68,21 +87,21 @@ async function run(world: BackupWorld, given: Given): Promise<void> {
 }
 
 const introOf = ({ copy, clusterId, upToMs }: OpenBackup): string =>
-  `the backup has everything up to ${secondsText(upToMs)} (copy ${copy} of cluster ${clusterId})`
+  `the backup has everything up to ${formatTimeToSecond(upToMs)} (copy ${copy} of cluster ${clusterId})`
 
-function choiceOf(given: Given): TopicChoice {
+function choiceOf(given: Given): RestoreTopicSelection {
   const { topic: topics, rename = [], topicConfig = [], replicationFactor: factor } = given
-  const topicConfigs = Object.fromEntries(topicConfig.map((one) => assignment(one, '--topic-config')))
+  const topicConfigs = Object.fromEntries(topicConfig.map((one) => parseNameValueOption(one, '--topic-config')))
   const reserved = [RESTORING, RESTORED_FROM].find((name) => name in topicConfigs)
-  if (reserved !== undefined) throw usage(`--topic-config: the restore sets ${reserved} itself`)
-  const renames = new Map(rename.map((one) => assignment(one, '--rename')))
-  if (renames.size < rename.length) throw usage('--rename: a topic can have only one new name')
-  const replicationFactor = factor === undefined ? undefined : wholeNumber(factor, '--replication-factor', 1)
-  if ((replicationFactor ?? 0) > 0x7fff) throw usage('--replication-factor: no cluster has so many nodes')
+  if (reserved !== undefined) throw usageError(`--topic-config: the restore sets ${reserved} itself`)
+  const renames = new Map(rename.map((one) => parseNameValueOption(one, '--rename')))
+  if (renames.size < rename.length) throw usageError('--rename: a topic can have only one new name')
+  const replicationFactor = factor === undefined ? undefined : parseWholeNumber(factor, '--replication-factor', 1)
+  if ((replicationFactor ?? 0) > 0x7fff) throw usageError('--replication-factor: no cluster has so many nodes')
   return { topics, renames, topicConfigs, replicationFactor }
 }
 
-async function restoreWith(world: BackupWorld, options: RestoreOptions, isDryRun: boolean): Promise<void> {
+async function restoreWith(world: BackupCliContext, options: RestoreOptions, isDryRun: boolean): Promise<void> {
   // Imported lazily because only this command needs it.
   const { RestoreRun, RestoreEnded, RestoreIncomplete } = await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
@@ -94,10 +113,10 @@ async function restoreWith(world: BackupWorld, options: RestoreOptions, isDryRun
     const lacksKey = sealer === undefined && backup.hasSecrets && topics === undefined
     const users = lacksKey ? ["users' credentials, because no --key-file was given"] : []
     if (isDryRun) {
-      await world.output.write(planText(plan, users))
+      await world.output.write(restorePlanText(plan, users))
       failures = await restore.expectedFailures(plan)
     } else {
-      const quiet = sayNowAndThen(world, restore)
+      const quiet = startProgressReports(world, restore)
       const restored = await restore
         .run(plan)
         .catch((error: unknown) => {
@@ -106,12 +125,12 @@ async function restoreWith(world: BackupWorld, options: RestoreOptions, isDryRun
           return error.restored
         })
         .finally(quiet)
-      await world.output.write(summaryText(restored, plan, users))
+      await world.output.write(restoreSummaryText(restored, plan, users))
     }
   } catch (error) {
     const cause = { cause: error }
     // Report the aborted transactions now, because a resumed restore skips the topics that this run completed.
-    for (const line of abortedLines(restore.progress.aborted)) world.say(line)
+    for (const line of abortedTransactionLines(restore.progress.aborted)) world.say(line)
     if (error instanceof RestoreRefused) {
       const lines = [...error.reasons, ...(await deletedTopicHints(backup, topics ?? []))]
       throw new Failure(`nothing was restored:\n${lines.join('\n')}`, cause)
@@ -149,14 +168,14 @@ async function deletedTopicHints(backup: OpenBackup, names: readonly string[]): 
 }
 
 /** Prints the restore's progress periodically until the returned function is called. */
-function sayNowAndThen(world: BackupWorld, restore: RestoreRun): () => void {
+function startProgressReports(world: BackupCliContext, restore: RestoreRun): () => void {
   const { timers } = world.env
   const say = (): void => {
     const { topics, topicsDone, bytes, delay } = restore.progress
     world.say(`${topicsDone} of ${plural(topics, 'topic')} complete, ${bytesText(bytes)} restored`)
     if (delay !== undefined) world.say(`retrying: ${delay}`)
-    timer = timers.after(SAY_MS, say)
+    timer = timers.after(PROGRESS_INTERVAL_MS, say)
   }
-  let timer = timers.after(SAY_MS, say)
+  let timer = timers.after(PROGRESS_INTERVAL_MS, say)
   return () => timer.cancel()
 }

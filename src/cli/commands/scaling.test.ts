@@ -15,10 +15,10 @@ import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { NetError } from '../../env/network.ts'
 import { AclOperation } from '../../security/rights.ts'
-import { Moves } from '../../server/testing/moves.ts'
+import { SimReassignments } from '../../server/testing/moves.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
-import type { AdminWorld, CallHttp } from '../connect/admin-client.ts'
+import type { AdminCliContext, CallHttp } from '../connect/admin-client.ts'
 import { parseThrottle } from '../scaling/moving.ts'
 import { SimCommands, type SimResult } from '../testing/sim-commands.ts'
 import { command } from './cluster.ts'
@@ -27,7 +27,7 @@ import { command } from './cluster.ts'
 const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
 
 let cluster: SimCluster
-let observed: Moves
+let observed: SimReassignments
 let env: Env
 let shell: SimCommands
 let hiddenTopic: string | undefined
@@ -37,7 +37,7 @@ const may = (operation: AclOperation, ...asked: unknown[]): boolean =>
 
 before(async () => {
   cluster = SimCluster.off({ nodes: 5 })
-  observed = new Moves(cluster)
+  observed = new SimReassignments(cluster)
   await cluster.boot(...cluster.ids)
   env = cluster.simulation.host('operator').boot()
   shell = new SimCommands(cluster)
@@ -73,7 +73,7 @@ const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
 
 async function run(line: string, http = 'node-1:6092'): Promise<SimResult> {
   const [out, said] = [[] as string[], [] as string[]]
-  const world: AdminWorld = {
+  const world: AdminCliContext = {
     env,
     callHttp,
     environment: { [HTTP_ENVIRONMENT]: http },

@@ -1,13 +1,17 @@
 // `chronik schema`: the subjects and schemas of the schema registry, over HTTP.
 
 import { Command } from 'commander'
-import { Failure, usage } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { type AdminAccess, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import {
+  type AdminConnectionOptions,
+  type AdminCliContext,
+  addAdminConnectionOptions,
+} from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { realAdminWorld } from '../real-admin-world.ts'
+import type { CliContext } from '../data-world.ts'
+import { realAdminCliContext } from '../real-admin-world.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import {
   type ForeignRegistry,
@@ -17,12 +21,12 @@ import {
   subjectSegment,
   type VersionJson,
 } from '../schema/registry-client.ts'
-import { readSchemaFile, type SchemaFileOptions, withSchemaFile } from '../schema/schema-file.ts'
+import { readSchemaFile, type SchemaFileOptions, addSchemaFileArguments } from '../schema/schema-file.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-type SchemaWorld = AdminWorld & DataWorld
+type SchemaWorld = AdminCliContext & CliContext
 
-interface Given extends AdminAccess {
+interface Given extends AdminConnectionOptions {
   readonly json?: boolean
 }
 
@@ -35,12 +39,12 @@ Examples:
   chronik schema show orders-value --schema-version 1
   chronik schema import --from http://schemas:8081`
 
-export function command(world: () => SchemaWorld = realAdminWorld): Command {
+export function command(world: () => SchemaWorld = realAdminCliContext): Command {
   const schema = new Command('schema')
     .description('Manages the subjects and schemas of the schema registry.')
     .addHelpText('after', EXAMPLES)
   for (const make of [list, show, register, check, remove, importFrom]) {
-    schema.addCommand(withAdminAccess(make(world)).option('--json', 'print JSON'))
+    schema.addCommand(addAdminConnectionOptions(make(world)).option('--json', 'print JSON'))
   }
   return schema
 }
@@ -99,19 +103,20 @@ function show(getWorld: () => SchemaWorld): Command {
     .option('--schema-version <version>', 'the version, also a soft-deleted one (default: the latest)')
     .option('--id <id>', 'the schema with this id, instead of a subject')
     .action(async (subject: string | undefined, given: Given & { schemaVersion?: string; id?: string }) => {
-      if ((subject === undefined) === (given.id === undefined)) throw usage('give either a subject or --id')
-      if (given.id !== undefined && given.schemaVersion !== undefined) throw usage('--schema-version needs a subject')
+      if ((subject === undefined) === (given.id === undefined)) throw usageError('give either a subject or --id')
+      if (given.id !== undefined && given.schemaVersion !== undefined)
+        throw usageError('--schema-version needs a subject')
       const world = getWorld()
       const registry = await RegistryClient.open(world, given)
       let found: SchemaJson
       if (subject === undefined) {
-        found = await registry.get(`/schemas/ids/${wholeNumber(given.id!, '--id', 1)}`)
+        found = await registry.get(`/schemas/ids/${parseWholeNumber(given.id!, '--id', 1)}`)
       } else if (given.schemaVersion === undefined) {
         found = await registry.version(subject, 'latest')
       } else {
         found = await registry.version(
           subject,
-          wholeNumber(given.schemaVersion, '--schema-version', 1),
+          parseWholeNumber(given.schemaVersion, '--schema-version', 1),
           '?deleted=true',
         )
       }
@@ -124,7 +129,7 @@ function show(getWorld: () => SchemaWorld): Command {
 }
 
 function register(getWorld: () => SchemaWorld): Command {
-  return withSchemaFile(new Command('register'))
+  return addSchemaFileArguments(new Command('register'))
     .description('Registers a schema as the next version of a subject, unless the subject has it.')
     .action(async (subject: string, file: string, given: Given & SchemaFileOptions) => {
       const world = getWorld()
@@ -138,7 +143,7 @@ function register(getWorld: () => SchemaWorld): Command {
 }
 
 function check(getWorld: () => SchemaWorld): Command {
-  return withSchemaFile(new Command('check'))
+  return addSchemaFileArguments(new Command('check'))
     .description('Checks that a schema is valid and compatible with a subject. Registers nothing.')
     .action(async (subject: string, file: string, given: Given & SchemaFileOptions) => {
       const world = getWorld()
@@ -178,7 +183,7 @@ function remove(getWorld: () => SchemaWorld): Command {
     .action(async (subject: string, given: DeleteGiven, running: Command) => {
       const world = getWorld()
       const version =
-        given.schemaVersion === undefined ? undefined : wholeNumber(given.schemaVersion, '--schema-version', 1)
+        given.schemaVersion === undefined ? undefined : parseWholeNumber(given.schemaVersion, '--schema-version', 1)
       const registry = await RegistryClient.open(world, given)
       const permanent = given.permanent === true
       if (given.yes !== true) {
@@ -230,7 +235,7 @@ function importFrom(getWorld: () => SchemaWorld): Command {
       const world = getWorld()
       const context = given.context?.replace(/^\./, '')
       if (context !== undefined && !/^[\w.-]+$/.test(context)) {
-        throw usage('--context: use letters, digits, dots, hyphens and underscores')
+        throw usageError('--context: use letters, digits, dots, hyphens and underscores')
       }
       const source = await RegistryClient.foreign(world, given)
       const target = await RegistryClient.open(world, given)

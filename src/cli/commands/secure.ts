@@ -5,15 +5,15 @@ import { Command } from 'commander'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { randomText } from '../../env/node/random-text.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { usage } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
+import { usageError } from '../../base/failure.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
 import { plural } from '../terminal/amounts.ts'
 import { clusterProblem, secretWeakness } from '../../server/cluster-options.ts'
 import { addNode } from '../secure/added-node.ts'
-import { ADMIN, CONFIG_FILE, nodeFiles, type SecuredNode } from '../secure/node-config.ts'
+import { ADMIN_USER, CONFIG_FILE, nodeFiles, type SecuredNode } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
-import { absolutePath, shownPath } from '../paths.ts'
-import { CLUSTER_SECRET, readSecret, type SecretWorld } from '../options/secret.ts'
+import { absolutePath, displayPath } from '../paths.ts'
+import { CLUSTER_SECRET, readSecret, type SecretFileContext } from '../options/secret.ts'
 
 const DAYS_DEFAULT = '365'
 const DAYS_MAX = 3_650
@@ -40,7 +40,7 @@ const clientHelp = `
 An SSL listener accepts the certificate if ssl.client.auth is requested or required and its truststore holds the CA
 (docs/operations/tls.md). For a user with a password, run "chronik user add".`
 
-export interface SecureWorld {
+export interface SecureCliContext {
   readonly workingDirectory: string
   readonly print: (text: string) => void
 }
@@ -64,12 +64,12 @@ interface NodeOptions extends DirectoryOptions {
   readonly raftPort?: string
 }
 
-const realSecureWorld = (): SecureWorld => ({
+const realSecureWorld = (): SecureCliContext => ({
   workingDirectory: process.cwd(),
   print: (text) => void process.stdout.write(`${text}\n`),
 })
 
-export function command(world: () => SecureWorld = realSecureWorld): Command {
+export function command(world: () => SecureCliContext = realSecureWorld): Command {
   const init = withDirectory(new Command('init'))
     .description('Creates a CA, certificates, secrets and configuration for a secured cluster.')
     .option('--node <host,...>', 'address of a node; repeat it for each node', collect)
@@ -111,7 +111,7 @@ const withDirectory = (command: Command): Command =>
     .option('--dir <path>', 'directory of the CA and the generated files', 'secure')
     .option('--days <days>', 'validity of the certificates', DAYS_DEFAULT)
 
-async function makeCluster(given: InitOptions, world: SecureWorld): Promise<void> {
+async function makeCluster(given: InitOptions, world: SecureCliContext): Promise<void> {
   const days = daysOf(given)
   const path = absolutePath(given.dir, world)
   const hosts = (given.node ?? ['127.0.0.1']).map((text) => hostsIn(text, '--node'))
@@ -123,13 +123,13 @@ async function makeCluster(given: InitOptions, world: SecureWorld): Promise<void
       ? randomText()
       : await readSecret(given.secretFile, CLUSTER_SECRET, secretWorld(world))
   const problem = clusterProblem(1, { raft: peers[0]!, peers, secret })
-  if (problem !== undefined) throw usage(problem.replace(/^peers: /, '--node: '))
+  if (problem !== undefined) throw usageError(problem.replace(/^peers: /, '--node: '))
   const weakness = secretWeakness(secret)
   if (weakness !== undefined) world.print(`warning: ${weakness}`)
   const directory = await SecureDirectory.open(path)
   // The administrator's files are written last, so they mark a completed init.
-  if (await directory.has(`${ADMIN}.properties`)) {
-    throw usage(
+  if (await directory.has(`${ADMIN_USER}.properties`)) {
+    throw usageError(
       `${path} already holds the files of a cluster; ` +
         `renew its certificates with "chronik secure renew --dir ${shellWord(path)}", or choose another --dir`,
     )
@@ -149,17 +149,17 @@ async function makeCluster(given: InitOptions, world: SecureWorld): Promise<void
     const files = nodeFiles(node, shared)
     await directory.addNode(nodeId, { hosts: hosts[nodeId - 1] ?? [], days }, files)
   }
-  await directory.writeClientFiles(ADMIN, {
+  await directory.writeClientFiles(ADMIN_USER, {
     bootstrap: peers.map(({ host }) => hostPort({ host, port: ports.kafka })).join(','),
     http: peers.map(({ host }) => `https://${hostPort({ host, port: ports.http })}`).join(','),
     protocol: 'SASL_SSL',
     authorities: directory.authorityPath,
-    login: { user: ADMIN, password: shared.adminPassword },
+    login: { user: ADMIN_USER, password: shared.adminPassword },
   })
-  world.print(howToGoOn(shownPath(path, world), target, peers.length))
+  world.print(nextStepsText(displayPath(path, world), target, peers.length))
 }
 
-function howToGoOn(directory: string, target: string | undefined, nodes: number): string {
+function nextStepsText(directory: string, target: string | undefined, nodes: number): string {
   const config = `${target ?? `${directory}/node-1`}/${CONFIG_FILE}`
   const others = nodes === 1 ? '' : ' Do the same for the other nodes.'
   const copy =
@@ -172,7 +172,7 @@ ${copy}
   chronik start --config ${shellWord(config)}
 
 Then, as the administrator:
-  export CHRONIK_COMMAND_CONFIG=${shellWord(directory)}/${ADMIN}.properties
+  export CHRONIK_COMMAND_CONFIG=${shellWord(directory)}/${ADMIN_USER}.properties
   chronik topic create orders
   chronik user add alice --allow read,write --topic orders --client-files .
 
@@ -184,13 +184,13 @@ ${directory}/authority.pem as ca_file (docs/operations/security.md):
   chronik acl add --user prometheus --allow describe --group '*'`
 }
 
-async function makeNode(text: string, given: NodeOptions, world: SecureWorld): Promise<void> {
+async function makeNode(text: string, given: NodeOptions, world: SecureCliContext): Promise<void> {
   const raftPort = given.raftPort === undefined ? undefined : portIn('--raft-port', given.raftPort)
   const asked = { hosts: hostsIn(text, 'the node'), days: daysOf(given), raftPort }
   const path = absolutePath(given.dir, world)
   const directory = await SecureDirectory.existing(path)
   const { number, target, changed } = await addNode(directory, asked, PORTS.raft)
-  const shown = (node: number): string => `${shownPath(path, world)}/node-${node}`
+  const shown = (node: number): string => `${displayPath(path, world)}/node-${node}`
   const first =
     changed === undefined
       ? ''
@@ -207,35 +207,35 @@ async function makeNode(text: string, given: NodeOptions, world: SecureWorld): P
   )
 }
 
-async function makeClient(name: string, given: DirectoryOptions, world: SecureWorld): Promise<void> {
+async function makeClient(name: string, given: DirectoryOptions, world: SecureCliContext): Promise<void> {
   const days = daysOf(given)
   checkClient(name)
   const path = absolutePath(given.dir, world)
   const directory = await SecureDirectory.open(path)
   if ((await directory.clients()).includes(name)) {
-    throw usage(`${name} already has a certificate; "chronik secure renew --dir ${shellWord(path)}" renews it`)
+    throw usageError(`${name} already has a certificate; "chronik secure renew --dir ${shellWord(path)}" renews it`)
   }
   if (await directory.has(`${name}.properties`)) {
-    throw usage(`${name} authenticates with the password in ${name}.properties; give another name`)
+    throw usageError(`${name} authenticates with the password in ${name}.properties; give another name`)
   }
   await directory.writeClientFiles(name, {
     protocol: 'SSL',
     authorities: directory.authorityPath,
     certificate: await directory.addClient(name, days),
   })
-  const shown = `${shownPath(path, world)}/${name}`
+  const shown = `${displayPath(path, world)}/${name}`
   world.print(
     `${shown}.pem is the certificate and its key; ${shown}.properties and ${name}.kcat use it.\n` +
       `Nodes know the client as CN=${name}: use --user CN=${name} in its ACLs (see "chronik acl add --help").`,
   )
 }
 
-async function renewAll(given: DirectoryOptions, world: SecureWorld): Promise<void> {
+async function renewAll(given: DirectoryOptions, world: SecureCliContext): Promise<void> {
   const days = daysOf(given)
   const path = absolutePath(given.dir, world)
   const renewed = await (await SecureDirectory.existing(path)).renew(days)
   world.print(
-    `${shownPath(path, world)} has new certificates for ${renewed.join(', ')}. ` +
+    `${displayPath(path, world)} has new certificates for ${renewed.join(', ')}. ` +
       'Copy each node.pem over the old one; no restart is needed.',
   )
 }
@@ -247,12 +247,12 @@ function collect(value: string, before: readonly string[] = []): readonly string
 function daysOf({ days }: DirectoryOptions): number {
   const count = Number(days)
   if (/^\d+$/.test(days) && count >= 1 && count <= DAYS_MAX) return count
-  throw usage(`--days: give a whole number up to ${DAYS_MAX}, the validity of the CA`)
+  throw usageError(`--days: give a whole number up to ${DAYS_MAX}, the validity of the CA`)
 }
 
 function portIn(flag: string, text: string): number {
-  const port = wholeNumber(text, flag, 1)
-  if (port > 65_535) throw usage(`${flag}: ${text} is not a port; give 1 to 65535`)
+  const port = parseWholeNumber(text, flag, 1)
+  if (port > 65_535) throw usageError(`${flag}: ${text} is not a port; give 1 to 65535`)
   return port
 }
 
@@ -261,7 +261,7 @@ function portsOf(given: InitOptions): typeof PORTS {
   const portOf = (flag: string, text: string): number => {
     const port = portIn(flag, text)
     const other = flags.get(port)
-    if (other !== undefined) throw usage(`${other} and ${flag} are both ${port}; each needs its own port`)
+    if (other !== undefined) throw usageError(`${other} and ${flag} are both ${port}; each needs its own port`)
     flags.set(port, flag)
     return port
   }
@@ -272,7 +272,7 @@ function portsOf(given: InitOptions): typeof PORTS {
   }
 }
 
-const secretWorld = (world: SecureWorld): SecretWorld => ({
+const secretWorld = (world: SecureCliContext): SecretFileContext => ({
   readSecret: readSecretFile,
   say: world.print,
   absolute: (path) => absolutePath(path, world),
@@ -280,7 +280,7 @@ const secretWorld = (world: SecureWorld): SecretWorld => ({
 
 function checkClient(name: string): void {
   if (/^[\w.-]{1,64}$/.test(name) && !/^(\.+|authority|node-\d+)$/.test(name)) return
-  throw usage(`${name} is a reserved name, is too long or has invalid characters; use letters, digits, . _ -`)
+  throw usageError(`${name} is a reserved name, is too long or has invalid characters; use letters, digits, . _ -`)
 }
 
 function hostsIn(text: string, place: string): readonly string[] {
@@ -291,8 +291,8 @@ function hostsIn(text: string, place: string): readonly string[] {
   // An IPv6 address has at least two colons.
   const wrong = hosts.find((host) => !/^([\w.*-]+|[\da-f]*:[\da-f:.]*:[\da-f:.]*)$/i.test(host))
   if (wrong !== undefined) {
-    throw usage(`${place}: ${wrong} is not a valid host; give host names or IP addresses without ports`)
+    throw usageError(`${place}: ${wrong} is not a valid host; give host names or IP addresses without ports`)
   }
-  if (hosts.length === 0) throw usage(`${place}: names no host`)
+  if (hosts.length === 0) throw usageError(`${place}: names no host`)
   return hosts
 }

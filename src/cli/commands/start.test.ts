@@ -12,7 +12,7 @@ import { NetError } from '../../env/network.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { runOneCommand } from '../testing/run-one.ts'
-import { type RunningNode, startCommand, type StartWorld } from './start.ts'
+import { type RunningNode, startCommand, type StartCliContext } from './start.ts'
 import type { NodeOptions } from '../options/start.ts'
 
 const folder = temporaryFolder('start')
@@ -25,13 +25,13 @@ class Exit extends Error {
   }
 }
 
-class FakeWorld implements StartWorld {
+class FakeWorld implements StartCliContext {
   environment: Record<string, string> = {}
   readonly workingDirectory = folder
-  container: StartWorld['container'] = undefined
+  container: StartCliContext['container'] = undefined
   readonly printed: string[] = []
   readonly said: string[] = []
-  ask: StartWorld['ask'] = undefined
+  ask: StartCliContext['ask'] = undefined
   options: NodeOptions | undefined
   exitCode: number | undefined
   stopMs = 0
@@ -40,7 +40,7 @@ class FakeWorld implements StartWorld {
   onStarted: () => void = () => this.signal('SIGTERM')
   #listener: ((signal: string) => void) | undefined
 
-  readonly makeEnv: StartWorld['makeEnv'] = async (log) => nodeEnv({ log: { ...log, write: () => {} } })
+  readonly makeEnv: StartCliContext['makeEnv'] = async (log) => nodeEnv({ log: { ...log, write: () => {} } })
   readonly readSecret = readSecretFile
   readonly print = (text: string): void => void this.printed.push(text)
   readonly say = (text: string): void => void this.said.push(text)

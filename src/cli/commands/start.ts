@@ -3,49 +3,49 @@
 import { Command, Option } from 'commander'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
-import { banner, type BannerFacts } from '../start/banner.ts'
-import { usage } from '../../base/failure.ts'
+import { banner, type BannerInfo } from '../start/banner.ts'
+import { usageError } from '../../base/failure.ts'
 import { clusterOptions } from '../options/cluster-secret.ts'
 import { HTTP_TOKEN, readSecret, readUser, type SecretReader } from '../options/secret.ts'
 import { securityWarnings } from '../options/security-warnings.ts'
 import { type ConfigFile, readConfigFile } from '../options/file.ts'
 import { absolutePath } from '../paths.ts'
-import { gather } from '../options/gather.ts'
+import { mergeSettings } from '../options/gather.ts'
 import type { Address } from '../../base/given-values.ts'
 import { type NodeOptions, type StartOptions, startOptions } from '../options/start.ts'
 import { CONFIG_ENVIRONMENT, settings } from '../options/options.ts'
-import { realWorld } from '../start/real-world.ts'
-import { isOpen } from '../../server/open-listeners.ts'
+import { realStartCliContext } from '../start/real-world.ts'
+import { isUnauthenticatedListener } from '../../server/open-listeners.ts'
 import { isSecurityPath } from '../../server/security-problems.ts'
-import { holdsData, namesIn, resetData, SHARD_DIRECTORY } from '../start/reset.ts'
+import { holdsData, directoryEntryNames, resetData, SHARD_DIRECTORY } from '../start/reset.ts'
 import type { Container } from '../start/container.ts'
-import { explainStartFailure, realReason } from '../start/start-failures.ts'
-import type { LifeSigns } from '../start/supervisor-notifications.ts'
+import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
+import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import { type ExitNow, runUntilStopped, type Signals } from '../start/stopping.ts'
 
 /** What this command uses of a running node. */
-export interface RunningNode extends Pick<BannerFacts, 'shards' | 'registryAddress'> {
+export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddress'> {
   readonly nodeId: number
   /** See `Chronik.removed`. */
   readonly removed?: Promise<void>
   /** The advertised listeners, with the ports that were actually bound. */
-  readonly listeners: BannerFacts['listeners']
+  readonly listeners: BannerInfo['listeners']
   readonly http: Address | undefined
   leave?(): Promise<void>
   stop(): Promise<void>
 }
 
 /** The command's I/O dependencies, which tests replace. */
-export interface StartWorld {
+export interface StartCliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   /** The container that this process runs in. Undefined outside a container. */
   readonly container: Container | undefined
   readonly makeEnv: (log: StartOptions['log']) => Promise<Env>
   readonly readSecret: SecretReader
-  readonly startNode: (options: NodeOptions, env: Env, signs?: LifeSigns) => Promise<RunningNode>
+  readonly startNode: (options: NodeOptions, env: Env, signs?: SystemdNotifier) => Promise<RunningNode>
   /** Creates the liveness notifier for the supervisor that started this process. Absent if there is no supervisor. */
-  readonly lifeSigns?: ((env: Env) => Promise<LifeSigns | undefined>) | undefined
+  readonly lifeSigns?: ((env: Env) => Promise<SystemdNotifier | undefined>) | undefined
   readonly signals: Signals
   /** Delivers the end of standard input as if it were a signal. */
   readonly inputEnd: Signals
@@ -86,10 +86,10 @@ interface Given {
 }
 
 export function command(): Command {
-  return startCommand(realWorld())
+  return startCommand(realStartCliContext())
 }
 
-export function startCommand(world: StartWorld): Command {
+export function startCommand(world: StartCliContext): Command {
   const command = new Command('start')
     .description('Runs a node until Ctrl-C or SIGTERM.')
     .option('--config <file>', `configuration file, TOML or Kafka's server.properties (${CONFIG_ENVIRONMENT})`)
@@ -118,9 +118,9 @@ function collect(value: string, before: readonly string[] | undefined): readonly
   return [...(before ?? []), value]
 }
 
-async function start(given: Given, world: StartWorld): Promise<void> {
+async function start(given: Given, world: StartCliContext): Promise<void> {
   if (given.asShard !== undefined) return (await import('../shards/run-shard.ts')).runShard(world.signals)
-  if (given.yes === true && given.reset !== true) throw usage('--yes needs --reset')
+  if (given.yes === true && given.reset !== true) throw usageError('--yes needs --reset')
   const options = await readOptions(given, world)
   const env = await world.makeEnv(options.log)
   const kept = await prepare(given, options, env, world).catch((error: unknown) => {
@@ -137,7 +137,7 @@ async function start(given: Given, world: StartWorld): Promise<void> {
   const off = signs && signals.on(() => signs.stopping())
   await runUntilStopped({ ...world, signals }, env, async () => {
     const node = await startNodes(options, env, world, signs).catch(async (error: unknown) => {
-      throw explainStartFailure(await realReason(error, options, env), options, world.container)
+      throw explainStartFailure(await startFailureRootCause(error, options, env), options, world.container)
     })
     const { dataDir, cluster } = options
     const httpsOnly = options.httpEncryption === 'required'
@@ -157,10 +157,10 @@ async function start(given: Given, world: StartWorld): Promise<void> {
 async function startNodes(
   options: NodeOptions,
   env: Env,
-  world: StartWorld,
-  signs: LifeSigns | undefined,
+  world: StartCliContext,
+  signs: SystemdNotifier | undefined,
 ): Promise<RunningNode> {
-  const names = await namesIn(options.dataDir, env.disk)
+  const names = await directoryEntryNames(options.dataDir, env.disk)
   if ((options.shards ?? 1) !== 1 || names.some((name) => SHARD_DIRECTORY.test(name))) {
     const { planMachine, startMachine } = await import('../shards/start-machine.ts')
     const plan = await planMachine(options, env, world)
@@ -170,17 +170,22 @@ async function startNodes(
 }
 
 /** Resets the data directory if --reset is given, and returns whether it holds data. */
-async function prepare(given: Given, { dataDir }: NodeOptions, { disk }: Env, world: StartWorld): Promise<boolean> {
+async function prepare(
+  given: Given,
+  { dataDir }: NodeOptions,
+  { disk }: Env,
+  world: StartCliContext,
+): Promise<boolean> {
   if (given.reset === true) await resetData(dataDir, disk, { ...world, sure: given.yes === true })
   return holdsData(dataDir, disk)
 }
 
-async function readFile(path: string, world: StartWorld): Promise<ConfigFile> {
+async function readFile(path: string, world: StartCliContext): Promise<ConfigFile> {
   const { disk } = await world.makeEnv({ level: 'warn', json: false })
   return readConfigFile(path, disk)
 }
 
-async function readOptions(given: Given, world: StartWorld): Promise<NodeOptions> {
+async function readOptions(given: Given, world: StartCliContext): Promise<NodeOptions> {
   const flags = settings.flatMap(({ flag }) => {
     const values = flag === undefined ? undefined : given[camelCase(flag.name)]
     return flag === undefined || values === undefined ? [] : [[flag.name, values] as const]
@@ -189,7 +194,7 @@ async function readOptions(given: Given, world: StartWorld): Promise<NodeOptions
   const file = path === undefined ? undefined : await readFile(absolutePath(path, world), world)
   for (const note of file?.notes ?? []) world.say(`${file?.name}: ignored ${note}`)
   const { httpTokenFile, firstUserFile, ...options } = startOptions(
-    gather({
+    mergeSettings({
       flags: Object.fromEntries(flags) as Record<string, readonly string[]>,
       sets: given.set ?? [],
       environment: world.environment,
@@ -213,10 +218,10 @@ async function readOptions(given: Given, world: StartWorld): Promise<NodeOptions
 function isSecured({ listeners, config }: Pick<StartOptions, 'listeners' | 'config'>): boolean {
   const texts = new Map(Object.entries(config))
   const hasAcls = (texts.get('authorizer.class.name') ?? '') !== ''
-  return hasAcls || listeners.some((listener) => !isOpen(listener, texts))
+  return hasAcls || listeners.some((listener) => !isUnauthenticatedListener(listener, texts))
 }
 
-function withAbsolutePaths(config: NodeOptions['config'], world: StartWorld): NodeOptions['config'] {
+function withAbsolutePaths(config: NodeOptions['config'], world: StartCliContext): NodeOptions['config'] {
   return Object.fromEntries(
     Object.entries(config).map(([name, text]) => {
       const isPath = text !== '' && isSecurityPath(name)
@@ -234,10 +239,12 @@ function both(one: Signals, other: Signals): Signals {
   }
 }
 
-function warnOfOpenListeners(options: NodeOptions, world: StartWorld): void {
+function warnOfOpenListeners(options: NodeOptions, world: StartCliContext): void {
   const { http, httpApi, httpToken, listeners } = options
   const config = new Map(Object.entries(options.config))
-  const open: Address[] = listeners.filter((listener) => isOpen(listener, config) && !isLoopback(listener.host))
+  const open: Address[] = listeners.filter(
+    (listener) => isUnauthenticatedListener(listener, config) && !isLoopback(listener.host),
+  )
   // If a Kafka listener allows unauthenticated clients, the HTTP API allows them too.
   const isHttpOpen = httpApi === 'all' && httpToken === undefined && open.length > 0
   if (http !== undefined && isHttpOpen && !isLoopback(http.host)) open.push(http)

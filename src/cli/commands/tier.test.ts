@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { httpApi } from '../../admin/http-api.ts'
-import { callersWith } from '../../admin/testing/callers-with.ts'
+import { testAuthenticator } from '../../admin/testing/callers-with.ts'
 import { FakeCluster } from '../../admin/testing/fake-cluster.ts'
-import { hereWith } from '../../admin/testing/here-with.ts'
+import { testApiContext } from '../../admin/testing/here-with.ts'
 import { createLogger } from '../../env/node/logger.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
-import type { AdminWorld } from '../connect/admin-client.ts'
+import type { AdminCliContext } from '../connect/admin-client.ts'
 import { runOneCommand } from '../testing/run-one.ts'
 import { command } from './tier.ts'
 
@@ -28,13 +28,13 @@ async function run(line: string, cleaner: Cleaner | undefined) {
   const answer = httpApi({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: true }),
-    here: () => hereWith(new FakeCluster(), undefined, cleaner),
+    here: () => testApiContext(new FakeCluster(), undefined, cleaner),
     guard: { access: 'loopback', names: new Set() },
-    callers: callersWith({}),
+    callers: testAuthenticator({}),
     metrics: () => assert.fail('not asked for'),
     log: createLogger({ level: 'warn', write: assert.fail }),
   })
-  const world: AdminWorld = {
+  const world: AdminCliContext = {
     environment: {},
     env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     output: { isClosed: false, write: (text) => Promise.resolve(void written.push(String(text))) },

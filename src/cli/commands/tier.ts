@@ -1,27 +1,32 @@
 // `chronik tier`: checks and claims the bucket of tiered storage, over HTTP.
 
 import { Command } from 'commander'
-import type { AnswerOf } from '../../admin/api/operation.ts'
+import type { OperationResponse } from '../../admin/api/operation.ts'
 import type { Operations } from '../../admin/api/operations.ts'
 import { Failure } from '../../base/failure.ts'
-import type { NamedDamage } from '../../tiering/tier-admin.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import type { DamagedPartitionObject } from '../../tiering/tier-admin.ts'
+import {
+  type AdminConnectionOptions,
+  AdminClient,
+  type AdminCliContext,
+  addAdminConnectionOptions,
+} from '../connect/admin-client.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { realAdminWorld } from '../real-admin-world.ts'
+import { realAdminCliContext } from '../real-admin-world.ts'
 
-export function command(world: () => AdminWorld = realAdminWorld): Command {
+export function command(world: () => AdminCliContext = realAdminCliContext): Command {
   return new Command('tier')
     .description('Checks and claims the bucket of tiered storage.')
     .addCommand(check(world))
     .addCommand(claim(world))
 }
 
-interface CheckGiven extends AdminAccess {
+interface CheckGiven extends AdminConnectionOptions {
   readonly remove?: boolean
   readonly json?: boolean
 }
 
-type Checked = AnswerOf<Operations['checkTiers']>
+type Checked = OperationResponse<Operations['checkTiers']>
 type FenceStatus = Checked['fence']
 /** Nodes of version 0.2.0 report neither damage nor the fence. */
 type Answer = Omit<Checked, 'damaged' | 'fence'> & Partial<Checked>
@@ -34,8 +39,8 @@ Orphaned objects are left by interrupted uploads and deleted topics, and are pri
 after a day, except the folder of a topic that the cluster does not know: after a rollback, that folder may be the topic's last copy.
 --remove deletes such folders too, so read the list first. Without --remove nothing is deleted.`
 
-function check(world: () => AdminWorld): Command {
-  return withAdminAccess(new Command('check'))
+function check(world: () => AdminCliContext): Command {
+  return addAdminConnectionOptions(new Command('check'))
     .description('Reports missing, damaged and orphaned objects, and whether the cluster is fenced.')
     .option('--remove', 'delete the orphaned objects')
     .option('--json', 'print one JSON object')
@@ -46,7 +51,7 @@ function check(world: () => AdminWorld): Command {
       const remove = given.remove === true
       const total = { count: 0, bytes: 0 }
       const objects: Answer['objects'][number][] = []
-      const damaged: NamedDamage[] = []
+      const damaged: DamagedPartitionObject[] = []
       let fence: FenceStatus | undefined
       for (let after: string | null | undefined; after !== null;) {
         // A check of the object store may take any time, and must not run several times at once.
@@ -87,12 +92,12 @@ Use it after you moved the cluster's data directories, rolled them back to a sna
 copy of the cluster first: it will be fenced. From then on this cluster deletes the objects of topics and offsets that it has deleted,
 even if another copy still needs them. Never run it on a test copy that uses the production bucket.`
 
-function claim(world: () => AdminWorld): Command {
-  return withAdminAccess(new Command('claim'))
+function claim(world: () => AdminCliContext): Command {
+  return addAdminConnectionOptions(new Command('claim'))
     .description('Takes over the bucket for a cluster that is fenced from it.')
     .option('--yes', 'confirm that no clone of this cluster needs the bucket')
     .addHelpText('after', claimHelp)
-    .action(async (given: AdminAccess & { readonly yes?: boolean }) => {
+    .action(async (given: AdminConnectionOptions & { readonly yes?: boolean }) => {
       if (given.yes !== true) {
         throw new Failure(
           'claiming the bucket lets this cluster delete objects that a clone of the cluster may need: read --help, then confirm with --yes',
@@ -111,7 +116,7 @@ function requireNotFenced(fence: FenceStatus | undefined): void {
   throw new Failure(`this cluster is fenced from the bucket. ${fence.reason}`)
 }
 
-const damageText = ({ topic, partition, from, to, name, problem }: NamedDamage): string =>
+const damageText = ({ topic, partition, from, to, name, problem }: DamagedPartitionObject): string =>
   `topic ${topic}, partition ${partition}, offsets ${from} to ${to - 1}: ${name} ${problem}`
 
 function orphansText({ count, bytes }: { count: number; bytes: number }, removed: boolean): string {

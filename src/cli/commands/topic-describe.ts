@@ -5,23 +5,23 @@ import { describeConfig } from '../../client/admin/configs.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { type PartitionSizes, sizesOf } from '../../client/admin/log-dirs.ts'
-import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import { findHeldPartitions, type HeldPartition } from '../../client/transactions/held-partitions.ts'
+import { type PartitionSizes, describePartitionSizes } from '../../client/admin/log-dirs.ts'
+import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findLsoBlockedPartitions, type LsoBlockedPartition } from '../../client/transactions/held-partitions.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
-import { heldBackNote } from '../notes/open-transaction-note.ts'
-import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
+import { openTransactionNote } from '../notes/open-transaction-note.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface DescribeOptions extends AccessOptions {
+interface DescribeOptions extends KafkaConnectionOptions {
   readonly json?: boolean
 }
 
-export function describeCommand(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('describe'), 'topic'))
+export function describeTopicCommand(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('describe'), 'topic'))
     .description(
       'Shows the partitions of a topic with their offsets, its config overrides, and its use of tiered storage.',
     )
@@ -30,7 +30,10 @@ export function describeCommand(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const description = await describeTopic(cluster, name)
-        const note = heldBackNote(description.heldBack, suggested(here, given, `transaction list --topic ${name}`))
+        const note = openTransactionNote(
+          description.heldBack,
+          suggestedCommand(here, given, `transaction list --topic ${name}`),
+        )
         if (given.json === true) await here.output.write(`${JSON.stringify(description)}\n`)
         else await here.output.write([described(description), ...note].join('\n'))
       })
@@ -44,10 +47,10 @@ interface TopicDescription {
   /** The configs that the topic overrides. */
   readonly configs: Readonly<Record<string, string | null>>
   /** The partitions with an open transaction; null if that is not known. */
-  readonly heldBack: readonly HeldPartition[] | null
+  readonly heldBack: readonly LsoBlockedPartition[] | null
 }
 
-interface PartitionDescription extends Partial<Placed> {
+interface PartitionDescription extends Partial<TieredPlacement> {
   readonly partition: number
   readonly leader: number
   readonly leaderEpoch: number
@@ -58,7 +61,7 @@ interface PartitionDescription extends Partial<Placed> {
 }
 
 /** Where a partition's data is stored. Present only for tiered topics. */
-interface Placed {
+interface TieredPlacement {
   /** The first offset on the leader's disk. */
   readonly localStart: number
   /** Absent if the caller is not authorized to describe sizes. */
@@ -72,12 +75,12 @@ async function describeTopic(cluster: Cluster, name: string): Promise<TopicDescr
   const [starts, ends] = [await offsetsAt(cluster, all, 'beginning'), await offsetsAt(cluster, all, 'end')]
   const configs = await describeConfig(cluster, { type: 'topic', name })
   const isTiered = configs.some((entry) => entry.name === 'remote.storage.enable' && entry.value === 'true')
-  const places = isTiered ? await placesOf(cluster, all) : new Map<string, Placed>()
+  const places = isTiered ? await placesOf(cluster, all) : new Map<string, TieredPlacement>()
   return {
     name,
     topicId: topic?.topicId ?? '',
     partitions: partitions.map((info) => {
-      const key = keyOf({ topic: name, partition: info.partition })
+      const key = clientPartitionKey({ topic: name, partition: info.partition })
       return {
         partition: info.partition,
         leader: info.leader,
@@ -90,7 +93,7 @@ async function describeTopic(cluster: Cluster, name: string): Promise<TopicDescr
       }
     }),
     configs: Object.fromEntries(configs.filter((entry) => !entry.isDefault).map((entry) => [entry.name, entry.value])),
-    heldBack: await findHeldPartitions(cluster, all),
+    heldBack: await findLsoBlockedPartitions(cluster, all),
   }
 }
 
@@ -103,12 +106,15 @@ async function offsetsAt(
     cluster,
     all.map((one) => ({ ...one, at })),
   )
-  return new Map(found.map((one) => [keyOf(one), one.offset]))
+  return new Map(found.map((one) => [clientPartitionKey(one), one.offset]))
 }
 
-async function placesOf(cluster: Cluster, all: readonly TopicPartition[]): Promise<ReadonlyMap<string, Placed>> {
+async function placesOf(
+  cluster: Cluster,
+  all: readonly TopicPartition[],
+): Promise<ReadonlyMap<string, TieredPlacement>> {
   const localStarts = await offsetsAt(cluster, all, 'local')
-  const sizes = await sizesOf(cluster, all).catch((error: unknown) => {
+  const sizes = await describePartitionSizes(cluster, all).catch((error: unknown) => {
     const isShut = error instanceof KafkaError && error.error === 'CLUSTER_AUTHORIZATION_FAILED'
     if (isShut) return undefined
     throw error

@@ -8,13 +8,13 @@ import { describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeMachines } from '../../client/admin/machines.ts'
 import { retrying } from '../../client/retrying.ts'
-import { planReplicationFactor, type Retarget } from '../../controller/balance/replica-choice.ts'
+import { planReplicationFactor, type ReplicaChange } from '../../controller/balance/replica-choice.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import { ProgressReport } from '../scaling/progress-report.ts'
 import { sleepFor } from '../../env/retry.ts'
 
-export interface FactorChange {
+export interface ReplicationFactorChange {
   readonly topic: string
   readonly factor: number
   readonly wait: boolean
@@ -24,7 +24,11 @@ const POLL_MS = 500
 const PARTITIONS_PER_REQUEST = 1_000
 
 /** Idempotent: for a partition whose target already has this replication factor, it only waits for the move. */
-export async function changeReplicationFactor(world: DataWorld, cluster: Cluster, change: FactorChange): Promise<void> {
+export async function changeReplicationFactor(
+  world: CliContext,
+  cluster: Cluster,
+  change: ReplicationFactorChange,
+): Promise<void> {
   const { topic, factor, wait } = change
   const moves = await plan(cluster, change)
   for (let at = 0; at < moves.length; at += PARTITIONS_PER_REQUEST) {
@@ -43,7 +47,7 @@ export async function changeReplicationFactor(world: DataWorld, cluster: Cluster
   }
 }
 
-async function plan(cluster: Cluster, { topic, factor }: FactorChange): Promise<readonly Retarget[]> {
+async function plan(cluster: Cluster, { topic, factor }: ReplicationFactorChange): Promise<readonly ReplicaChange[]> {
   const [described] = await describeTopics(cluster, [topic])
   const timeoutMs = cluster.requestTimeoutMs
   // List reassignments before refreshing metadata, so that a move that ends in between is seen with its target replicas.
@@ -77,7 +81,7 @@ async function plan(cluster: Cluster, { topic, factor }: FactorChange): Promise<
   )
 }
 
-async function untilMoved(world: DataWorld, cluster: Cluster, topic: string): Promise<void> {
+async function untilMoved(world: CliContext, cluster: Cluster, topic: string): Promise<void> {
   const report = new ProgressReport(world)
   try {
     for (;;) {

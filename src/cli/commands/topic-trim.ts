@@ -7,17 +7,22 @@ import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets, lagBehind, type TopicPartition } from '../../client/partition-offsets.ts'
 import { formatLocalTime, localOffsetMs } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { type AccessOptions, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import {
+  type KafkaConnectionOptions,
+  collectRepeatedOption,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { type Place, placeOf, startsOf } from '../consume/consume-plan.ts'
-import type { DataWorld } from '../data-world.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { type ConsumePosition, parseConsumePosition, resolveStartPositions } from '../consume/consume-plan.ts'
+import type { CliContext } from '../data-world.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly before: string
   readonly partition?: readonly string[]
   readonly yes?: boolean
@@ -41,20 +46,20 @@ Examples:
   chronik topic trim orders --before -1000    # keeps the last 1000 of each partition
   chronik topic trim orders --before end      # empties it`
 
-export function trim(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('trim'), 'topic'))
+export function topicTrimCommand(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('trim'), 'topic'))
     .description('Deletes the oldest records of a topic.')
     .requiredOption(
       '--before <where>',
       'delete the records before this point: a date, an offset, end, or -10 for all but the last 10 of each partition',
     )
-    .option('-p, --partition <number>', 'trim only this partition; may be repeated', collect)
+    .option('-p, --partition <number>', 'trim only this partition; may be repeated', collectRepeatedOption)
     .option('-y, --yes', 'do not ask for confirmation')
     .addHelpText('after', helpEnd)
     .action(async (topic: string, given: Given, self: Command) => {
       const here = world()
       const place = boundaryOf(given.before, here)
-      const partitions = given.partition?.map((text) => wholeNumber(text, '--partition'))
+      const partitions = given.partition?.map((text) => parseWholeNumber(text, '--partition'))
       await withCluster(here, given, async (cluster) => {
         const trimmed = await planned(cluster, { topic, partitions, place })
         const count = trimmed.reduce((sum, { from, offset }) => sum + offset - from, 0)
@@ -63,7 +68,7 @@ export function trim(world: () => DataWorld): Command {
         if (count === 0) return here.say(`${topic} has no records${when} to delete`)
         const cut = await cutTransactions(cluster, trimmed)
         if (cut.length > 0) {
-          const list = suggested(here, given, `transaction list --topic ${topic}`)
+          const list = suggestedCommand(here, given, `transaction list --topic ${topic}`)
           here.say(
             `warning: the deletion includes records of an open transaction in ${namesOf(cut)}; ` +
               `if it commits, consumers get only the rest of it (${list} shows it)`,
@@ -105,23 +110,29 @@ function namesOf(partitions: readonly TopicPartition[]): string {
 }
 
 /** Parses --before. A number that could be an offset or a date is rejected, because deletion is irreversible. */
-function boundaryOf(text: string, world: DataWorld): Place {
+function boundaryOf(text: string, world: CliContext): ConsumePosition {
   const date = /^\d{8,}$/.test(text) ? parsePointInTime(text, { nowMs: undefined, offsetMs: localOffsetMs }) : undefined
-  if (date?.ok !== true) return placeOf(text, '--before', world)
+  if (date?.ok !== true) return parseConsumePosition(text, '--before', world)
   const shown = formatLocalTime(date.timeMs)
-  throw usage(`--before: ${text} could be an offset or the time ${shown}; write offset:${text} or timestamp:${text}`)
+  throw usageError(
+    `--before: ${text} could be an offset or the time ${shown}; write offset:${text} or timestamp:${text}`,
+  )
 }
 
 async function planned(
   cluster: Cluster,
-  wanted: { readonly topic: string; readonly partitions: readonly number[] | undefined; readonly place: Place },
+  wanted: {
+    readonly topic: string
+    readonly partitions: readonly number[] | undefined
+    readonly place: ConsumePosition
+  },
 ): Promise<Trimmed[]> {
   const [{ name: topic, partitions: all } = { name: wanted.topic, partitions: [] }] = await describeTopics(cluster, [
     wanted.topic,
   ])
   const missing = wanted.partitions?.find((partition) => partition >= all.length)
   if (missing !== undefined) {
-    throw usage(`--partition: ${topic} has only partitions 0 to ${all.length - 1}`)
+    throw usageError(`--partition: ${topic} has only partitions 0 to ${all.length - 1}`)
   }
   const chosen = (wanted.partitions ?? all.map((_, i) => i)).map((partition) => ({ topic, partition }))
   const find = (at: Parameters<typeof findOffsets>[1][number]['at']) =>
@@ -130,7 +141,7 @@ async function planned(
       chosen.map((one) => ({ ...one, at })),
     )
   const starts = await find('beginning')
-  const places = await startsOf(cluster, chosen, wanted.place)
+  const places = await resolveStartPositions(cluster, chosen, wanted.place)
   const atPlace = await Promise.all(
     places.map(async ({ from, ...at }) => {
       if (typeof from === 'object' && 'offset' in from) return from.offset

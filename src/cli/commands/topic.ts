@@ -5,33 +5,39 @@ import { alterConfig } from '../../client/admin/configs.ts'
 import { createTopic, deleteTopic, growTopic, listTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { assignment, type AccessOptions, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import {
+  parseNameValueOption,
+  type KafkaConnectionOptions,
+  collectRepeatedOption,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { usage } from '../../base/failure.ts'
-import { realDataWorld } from '../real-data-world.ts'
+import type { CliContext } from '../data-world.ts'
+import { usageError } from '../../base/failure.ts'
+import { realCliContext } from '../real-data-world.ts'
 import { plural } from '../terminal/amounts.ts'
 import { textTable } from '../terminal/text-table.ts'
-import { describeCommand } from './topic-describe.ts'
-import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { describeTopicCommand } from './topic-describe.ts'
+import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { changeReplicationFactor } from './topic-replication.ts'
-import { trim } from './topic-trim.ts'
+import { topicTrimCommand } from './topic-trim.ts'
 
-interface CreateOptions extends AccessOptions {
+interface CreateOptions extends KafkaConnectionOptions {
   readonly partitions?: string
   readonly replicationFactor?: string
   readonly config?: readonly string[]
   readonly ifNotExists?: boolean
 }
 
-interface ListOptions extends AccessOptions {
+interface ListOptions extends KafkaConnectionOptions {
   readonly json?: boolean
   readonly all?: boolean
 }
 
-interface AlterOptions extends AccessOptions {
+interface AlterOptions extends KafkaConnectionOptions {
   readonly replicationFactor?: string
   /** commander's name for --no-wait. */
   readonly wait: boolean
@@ -40,34 +46,34 @@ interface AlterOptions extends AccessOptions {
   readonly resetConfig?: readonly string[]
 }
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   const topic = new Command('topic').description('Creates, lists, describes, alters, trims and deletes topics.')
   topic.addCommand(create(world))
   topic.addCommand(list(world))
-  topic.addCommand(describeCommand(world))
+  topic.addCommand(describeTopicCommand(world))
   topic.addCommand(remove(world))
   topic.addCommand(alter(world))
-  topic.addCommand(trim(world))
+  topic.addCommand(topicTrimCommand(world))
   return topic
 }
 
-function create(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('create'), 'topic'))
+function create(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('create'), 'topic'))
     .description('Creates a topic.')
     .option('-p, --partitions <number>', "default: the node's num.partitions")
     .option('-r, --replication-factor <number>', "default: the node's default.replication.factor")
-    .option('-c, --config <name=value>', 'set a topic config; may be repeated', collect)
+    .option('-c, --config <name=value>', 'set a topic config; may be repeated', collectRepeatedOption)
     .option('--if-not-exists', 'succeed if the topic already exists')
     .addHelpText('after', '\nExample:\n  chronik topic create orders --partitions 6 --config retention.ms=604800000')
     .action(async (name: string, given: CreateOptions) => {
       const { partitions, replicationFactor, config = [] } = given
       const topic = {
         name,
-        configs: Object.fromEntries(config.map((text) => assignment(text, '--config'))),
-        ...(partitions === undefined ? {} : { partitions: wholeNumber(partitions, '--partitions', 1) }),
+        configs: Object.fromEntries(config.map((text) => parseNameValueOption(text, '--config'))),
+        ...(partitions === undefined ? {} : { partitions: parseWholeNumber(partitions, '--partitions', 1) }),
         ...(replicationFactor === undefined
           ? {}
-          : { replicationFactor: wholeNumber(replicationFactor, '--replication-factor', 1) }),
+          : { replicationFactor: parseWholeNumber(replicationFactor, '--replication-factor', 1) }),
       }
       const here = world()
       await withCluster(here, given, async (cluster) => {
@@ -84,8 +90,8 @@ function create(world: () => DataWorld): Command {
     })
 }
 
-function list(world: () => DataWorld): Command {
-  return withAccess(new Command('list'))
+function list(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('list'))
     .description('Lists the topics.')
     .option('-a, --all', 'include internal topics')
     .option('--json', 'print JSON lines')
@@ -98,7 +104,7 @@ function list(world: () => DataWorld): Command {
           return
         }
         if (topics.length === 0) {
-          here.say(`there are no topics; create one with ${suggested(here, given, 'topic create', 'NAME')}`)
+          here.say(`there are no topics; create one with ${suggestedCommand(here, given, 'topic create', 'NAME')}`)
           return
         }
         const rows = topics.map((topic) => [topic.name, topic.partitions.length, replicasOf(topic)])
@@ -107,11 +113,11 @@ function list(world: () => DataWorld): Command {
     })
 }
 
-function remove(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('delete'), 'topic'))
+function remove(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('delete'), 'topic'))
     .description('Deletes a topic and its records.')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (name: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
+    .action(async (name: string, given: KafkaConnectionOptions & { readonly yes?: boolean }, self: Command) => {
       const here = world()
       if (given.yes !== true) {
         const question = `Delete topic ${name} and all its records?`
@@ -122,14 +128,14 @@ function remove(world: () => DataWorld): Command {
     })
 }
 
-function alter(world: () => DataWorld): Command {
-  return withAccess(withTarget(new Command('alter'), 'topic'))
+function alter(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(addTopicOrGroupArgument(new Command('alter'), 'topic'))
     .description('Adds partitions to a topic, or changes its replication factor or its configs.')
     .option('-p, --partitions <number>', 'the new total number of partitions')
     .option('-r, --replication-factor <number>', 'the new number of replicas of each partition')
     .option('--no-wait', 'do not wait for the replicas to be added or removed')
-    .option('-c, --config <name=value>', 'set a topic config; may be repeated', collect)
-    .option('--reset-config <name>', 'reset a config to its default; may be repeated', collect)
+    .option('-c, --config <name=value>', 'set a topic config; may be repeated', collectRepeatedOption)
+    .option('--reset-config <name>', 'reset a config to its default; may be repeated', collectRepeatedOption)
     .addHelpText(
       'after',
       '\nAdding partitions changes which partition a key maps to.\n\nExamples:\n  chronik topic alter orders --replication-factor 3\n' +
@@ -138,13 +144,13 @@ function alter(world: () => DataWorld): Command {
     .action(async (name: string, given: AlterOptions) => {
       const { partitions, replicationFactor, config = [], resetConfig = [] } = given
       if ((partitions ?? replicationFactor) === undefined && config.length + resetConfig.length === 0) {
-        throw usage('nothing to change; give --partitions, --replication-factor, --config or --reset-config')
+        throw usageError('nothing to change; give --partitions, --replication-factor, --config or --reset-config')
       }
-      const count = partitions === undefined ? undefined : wholeNumber(partitions, '--partitions', 1)
+      const count = partitions === undefined ? undefined : parseWholeNumber(partitions, '--partitions', 1)
       const factor =
-        replicationFactor === undefined ? undefined : wholeNumber(replicationFactor, '--replication-factor', 1)
+        replicationFactor === undefined ? undefined : parseWholeNumber(replicationFactor, '--replication-factor', 1)
       const changes: Record<string, string | null> = Object.fromEntries([
-        ...config.map((text) => assignment(text, '--config')),
+        ...config.map((text) => parseNameValueOption(text, '--config')),
         ...resetConfig.map((key): [string, null] => [key, null]),
       ])
       const here = world()

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { addAcls } from '../../client/admin/acls.ts'
 import { type AclBinding, PatternType, Permission } from '../../security/acl-binding.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
 
@@ -119,7 +119,7 @@ test('a principal without ACLs is not told that no transactions exist, and learn
     addAcls(secured.client(), [
       allow(AclResource.topic, 'hidden', 'ANONYMOUS'),
       allow(AclResource.transactionalId, 'hidden', 'other'),
-      allow(AclResource.cluster, CLUSTER_NAME, 'ANONYMOUS'),
+      allow(AclResource.cluster, CLUSTER_RESOURCE_NAME, 'ANONYMOUS'),
     ]),
   )
   const { said } = await shell.run('transaction list --topic hidden')

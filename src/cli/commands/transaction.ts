@@ -2,30 +2,34 @@
 
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
-import { visibleText } from '../../base/visible-text.ts'
-import { byPlace } from '../../client/admin/groups.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { compareTopicPartitions } from '../../client/admin/groups.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import {
   findTransaction,
   findTransactions,
   requestAbort,
   type TransactionDescription,
-  UNFINISHED_STATES,
+  UNFINISHED_TRANSACTION_STATES,
 } from '../../client/transactions/admin-transactions.ts'
-import { findOpenIn, type OpenInPartition, untilMarkersWritten } from '../../client/transactions/open-transactions.ts'
+import {
+  findOpenTransactions,
+  type OpenPartitionTransaction,
+  untilMarkersWritten,
+} from '../../client/transactions/open-transactions.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { realDataWorld } from '../real-data-world.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import type { CliContext } from '../data-world.ts'
+import { realCliContext } from '../real-data-world.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { type Cell, textTable } from '../terminal/text-table.ts'
 
-interface Given extends AccessOptions {
+interface Given extends KafkaConnectionOptions {
   readonly json?: boolean
   readonly all?: boolean
   readonly topic?: string
@@ -42,7 +46,7 @@ interface ShownPartition extends TopicPartition {
 type Nullable<T, K extends keyof T> = Omit<T, K> & { readonly [P in K]: T[P] | null }
 
 /** The nullable fields are null for a transaction that is open in a partition but that no coordinator lists. */
-interface Shown extends Omit<
+interface TransactionView extends Omit<
   Nullable<TransactionDescription, 'transactionalId' | 'coordinator' | 'timeoutMs' | 'startTimeMs'>,
   'partitions'
 > {
@@ -61,7 +65,7 @@ Examples:
   chronik transaction describe billing-0
   chronik transaction abort billing-0`
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   return new Command('transaction')
     .description('Lists, describes and aborts transactions.')
     .addCommand(list(world))
@@ -70,8 +74,8 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .addHelpText('after', helpEnd)
 }
 
-function list(world: () => DataWorld): Command {
-  return withAccess(new Command('list'))
+function list(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('list'))
     .description('Lists the open transactions, and the partitions that each one holds back.')
     .option('-a, --all', 'also list the transactional ids that have no open transaction')
     .option('-t, --topic <name>', 'list only the transactions that include this topic')
@@ -92,8 +96,8 @@ function list(world: () => DataWorld): Command {
     })
 }
 
-function describe(world: () => DataWorld): Command {
-  return withAccess(new Command('describe'))
+function describe(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('describe'))
     .description('Shows the state of a transactional id, and the partitions of its transaction.')
     .argument('<transactional-id>')
     .option('--json', 'print one JSON object')
@@ -109,8 +113,8 @@ function describe(world: () => DataWorld): Command {
     })
 }
 
-function abort(world: () => DataWorld): Command {
-  return withAccess(new Command('abort'))
+function abort(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('abort'))
     .description('Aborts an open transaction in all its partitions, and fences its producer.')
     .argument('<transactional-id>')
     .option('-y, --yes', 'do not ask for confirmation')
@@ -134,7 +138,7 @@ function abort(world: () => DataWorld): Command {
 }
 
 async function abortAndWait(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
   found: TransactionDescription,
   partition: TopicPartition,
@@ -174,24 +178,29 @@ function notOpen({ transactionalId: id, state }: TransactionDescription): Failur
   )
 }
 
-async function existing(world: DataWorld, cluster: Cluster, given: Given, id: string): Promise<TransactionDescription> {
+async function existing(
+  world: CliContext,
+  cluster: Cluster,
+  given: Given,
+  id: string,
+): Promise<TransactionDescription> {
   const found = await findTransaction(cluster, id)
   if (found !== undefined) return found
-  const listAll = suggested(world, given, 'transaction list --all')
-  throw new Failure(`there is no transactional id ${visibleText(id)} (${listAll} lists them)`)
+  const listAll = suggestedCommand(world, given, 'transaction list --all')
+  throw new Failure(`there is no transactional id ${escapeControlCharacters(id)} (${listAll} lists them)`)
 }
 
 /** `mayMiss` is true if the caller may not query the topic's partitions, so transactions hidden from it may be missing. */
 async function listed(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
   { all, topic }: Given,
-): Promise<{ shown: Shown[]; mayMiss: boolean }> {
-  const states = all === true ? [] : UNFINISHED_STATES
+): Promise<{ shown: TransactionView[]; mayMiss: boolean }> {
+  const states = all === true ? [] : UNFINISHED_TRANSACTION_STATES
   const ofTopic = (await describeTopics(cluster, topic === undefined ? [] : [topic])).flatMap(({ name, partitions }) =>
     partitions.map(({ partition }) => ({ topic: name, partition })),
   )
-  const { open: before, denied } = await findOpenIn(cluster, ofTopic)
+  const { open: before, denied } = await findOpenTransactions(cluster, ofTopic)
   const beforeOf = Map.groupBy(before, ({ producerId }) => producerId)
   const found = (await findTransactions(cluster, states)).filter(
     ({ partitions }) => topic === undefined || partitions.some((one) => one.topic === topic),
@@ -199,9 +208,11 @@ async function listed(
   const open = await openIn(world, cluster, [...ofTopic, ...found.flatMap((one) => one.partitions)])
   const known = new Set(found.map(({ producerId }) => producerId))
   // A transaction that began or ended while the coordinators were being queried does not count as unlisted.
-  const unlisted = [...open].flatMap(([producerId, partitions]): Shown[] => {
+  const unlisted = [...open].flatMap(([producerId, partitions]): TransactionView[] => {
     const lasting = partitions.filter((one) =>
-      beforeOf.get(producerId)?.some((b) => keyOf(b) === keyOf(one) && b.firstOffset === one.firstOffset),
+      beforeOf
+        .get(producerId)
+        ?.some((b) => clientPartitionKey(b) === clientPartitionKey(one) && b.firstOffset === one.firstOffset),
     )
     if (known.has(producerId) || lasting[0] === undefined) return []
     return [
@@ -223,39 +234,44 @@ async function listed(
 
 /** Returns the open transactions in these partitions, keyed by producer id. */
 async function openIn(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<number, readonly OpenInPartition[]>> {
-  const { open, denied } = await findOpenIn(cluster, partitions)
+): Promise<ReadonlyMap<number, readonly OpenPartitionTransaction[]>> {
+  const { open, denied } = await findOpenTransactions(cluster, partitions)
   if (denied.length > 0) {
     world.say(`warning: no offsets are shown for ${denied.join(', ')}; they need the Read ACL`)
   }
   return Map.groupBy(open, ({ producerId }) => producerId)
 }
 
-function shownOf(found: TransactionDescription, open: ReadonlyMap<number, readonly OpenInPartition[]>): Shown {
-  const own = new Map(open.get(found.producerId)?.map((one) => [keyOf(one), one]))
+function shownOf(
+  found: TransactionDescription,
+  open: ReadonlyMap<number, readonly OpenPartitionTransaction[]>,
+): TransactionView {
+  const own = new Map(open.get(found.producerId)?.map((one) => [clientPartitionKey(one), one]))
   return {
     ...found,
     startTimeMs: found.startTimeMs < 0 ? null : found.startTimeMs,
-    partitions: found.partitions.toSorted(byPlace).map((at) => partitionOf(at, own.get(keyOf(at)))),
+    partitions: found.partitions
+      .toSorted(compareTopicPartitions)
+      .map((at) => partitionOf(at, own.get(clientPartitionKey(at)))),
   }
 }
 
-function partitionOf(at: TopicPartition, open: OpenInPartition | undefined): ShownPartition {
+function partitionOf(at: TopicPartition, open: OpenPartitionTransaction | undefined): ShownPartition {
   const { firstOffset = null, highWatermark = null, holdsBack = false } = open ?? {}
   return { topic: at.topic, partition: at.partition, firstOffset, highWatermark, holdsBack }
 }
 
 const seconds = (ms: number): string => `${Math.max(0, Math.round(ms / 100) / 10)} s`
 
-function openFor({ state, startTimeMs }: Shown, nowMs: number): string {
-  const isOpen = UNFINISHED_STATES.includes(state) && startTimeMs !== null
+function openFor({ state, startTimeMs }: TransactionView, nowMs: number): string {
+  const isOpen = UNFINISHED_TRANSACTION_STATES.includes(state) && startTimeMs !== null
   return isOpen ? seconds(nowMs - startTimeMs) : '-'
 }
 
-function listTable(shown: readonly Shown[], nowMs: number): string {
+function listTable(shown: readonly TransactionView[], nowMs: number): string {
   const rows = shown.map((one): Cell[] => {
     const held = one.partitions.filter(({ holdsBack }) => holdsBack)
     const places = held
@@ -269,17 +285,17 @@ function listTable(shown: readonly Shown[], nowMs: number): string {
   return textTable(['transactional id', 'state', 'producer', 'open for', 'timeout', 'holds back'], rows)
 }
 
-function described(shown: Shown, nowMs: number): string {
+function described(shown: TransactionView, nowMs: number): string {
   const { startTimeMs, partitions } = shown
   const lines = [
-    `transactional id  ${visibleText(shown.transactionalId ?? '')}`,
+    `transactional id  ${escapeControlCharacters(shown.transactionalId ?? '')}`,
     `state             ${shown.state}`,
     `producer          ${shown.producerId}, epoch ${shown.producerEpoch}`,
     `coordinator       node ${shown.coordinator}`,
     `timeout           ${seconds(shown.timeoutMs ?? 0)}`,
     ...(startTimeMs === null ? [] : [`started           ${formatLocalTime(startTimeMs)}`]),
   ]
-  if (!UNFINISHED_STATES.includes(shown.state)) return `${lines.join('\n')}\n`
+  if (!UNFINISHED_TRANSACTION_STATES.includes(shown.state)) return `${lines.join('\n')}\n`
   const rows = partitions.map(({ topic, partition, firstOffset, highWatermark, holdsBack }) => [
     ...[topic, partition, firstOffset ?? '-', highWatermark ?? '-'],
     firstOffset === null ? '-' : holdsBack ? 'yes' : 'no',

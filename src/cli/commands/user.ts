@@ -4,23 +4,23 @@ import { Command } from 'commander'
 import { addAcls } from '../../client/admin/acls.ts'
 import { listUsers, removeUser, setPassword } from '../../client/admin/users.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { type AclBinding, WILDCARD } from '../../security/acl-binding.ts'
+import { type AclBinding, ACL_WILDCARD } from '../../security/acl-binding.ts'
 import { DiskError } from '../../env/disk.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import { encrypts } from '../../security/security-protocol.ts'
+import { protocolUsesTls } from '../../security/security-protocol.ts'
 import { plural } from '../terminal/amounts.ts'
 import {
-  type AccessOptions,
-  givenBootstrap,
+  type KafkaConnectionOptions,
+  resolveBootstrapServers,
   commandConfigOf,
-  withAccess,
+  addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { DataWorld } from '../data-world.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { realDataWorld } from '../real-data-world.ts'
-import { checkNewAcls, patternsOf, permissionsOf, principalOf, type ResourceOptions } from '../acl-options.ts'
+import type { CliContext } from '../data-world.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { realCliContext } from '../real-data-world.ts'
+import { checkNewAcls, resourcePatternsOf, permissionsOf, principalOf, type ResourceOptions } from '../acl-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
 import { readSecret, USER_PASSWORD } from '../options/secret.ts'
 import { textTable } from '../terminal/text-table.ts'
@@ -34,7 +34,7 @@ Examples:
   chronik user add alice --client-files . --allow read,write --topic orders --group billing
   chronik user list`
 
-export function command(world: () => DataWorld = realDataWorld): Command {
+export function command(world: () => CliContext = realCliContext): Command {
   const user = new Command('user').description('Lists, adds and deletes SASL users.').addHelpText('after', helpEnd)
   user.addCommand(add(world))
   user.addCommand(list(world))
@@ -42,14 +42,14 @@ export function command(world: () => DataWorld = realDataWorld): Command {
   return user
 }
 
-interface Add extends AccessOptions, Pick<ResourceOptions, 'topic' | 'group' | 'prefix'> {
+interface Add extends KafkaConnectionOptions, Pick<ResourceOptions, 'topic' | 'group' | 'prefix'> {
   readonly passwordFile?: string
   readonly clientFiles?: string
   readonly allow?: string
 }
 
-function add(world: () => DataWorld): Command {
-  return withAccess(new Command('add'))
+function add(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('add'))
     .description('Adds a user, or changes the password of an existing user.')
     .argument('<name>')
     .option('--password-file <path>', 'read the password from this file; - is standard input')
@@ -63,14 +63,14 @@ function add(world: () => DataWorld): Command {
     .option('--prefix', 'treat --topic and --group as name prefixes')
     .action(async (name: string, given: Add) => {
       const here = world()
-      if (name === WILDCARD) throw usage('in ACLs, * means every user; give another name')
+      if (name === ACL_WILDCARD) throw usageError('in ACLs, * means every user; give another name')
       const rules = rulesFor(name, given)
       checkNewAcls(rules, (text) => here.say(text))
       const { clientFiles: directory } = given
       if (directory !== undefined) checkFileName(name)
       const password = await passwordFor(name, given, here)
       if (directory !== undefined && /\p{Cc}/u.test(password)) {
-        throw usage('--client-files: the password must not contain line breaks, tabs or other control characters')
+        throw usageError('--client-files: the password must not contain line breaks, tabs or other control characters')
       }
       const isNew = await withCluster(here, given, async (cluster) => {
         const before = await listUsers(cluster)
@@ -87,12 +87,12 @@ function add(world: () => DataWorld): Command {
 }
 
 function rulesFor(name: string, given: Add): readonly AclBinding[] {
-  const patterns = patternsOf(given)
+  const patterns = resourcePatternsOf(given)
   const permissions = permissionsOf(given)
   if ((patterns.length === 0) !== (permissions.length === 0)) {
-    throw usage('an ACL needs both operations (--allow) and a resource (--topic or --group)')
+    throw usageError('an ACL needs both operations (--allow) and a resource (--topic or --group)')
   }
-  const about = { principal: principalOf(name), host: WILDCARD }
+  const about = { principal: principalOf(name), host: ACL_WILDCARD }
   return patterns.flatMap((pattern) =>
     permissions
       // Groups have no Write operation.
@@ -107,18 +107,18 @@ const { write: WRITE } = AclOperation
 /** The client files are named after the user, so the name must be a safe file name. */
 function checkFileName(name: string): void {
   if (/^[\w@+-][\w.@+-]*$/.test(name)) return
-  throw usage(`--client-files: ${name} cannot be used as a file name; omit this option`)
+  throw usageError(`--client-files: ${name} cannot be used as a file name; omit this option`)
 }
 
 async function writeClientFiles(
-  world: DataWorld,
+  world: CliContext,
   given: Add,
   { directory, user, password }: { readonly directory: string; readonly user: string; readonly password: string },
 ): Promise<void> {
   const config = await commandConfigOf(world, given)
-  const isEncrypted = config !== undefined && encrypts(config.protocol)
+  const isEncrypted = config !== undefined && protocolUsesTls(config.protocol)
   const files = clientFiles(user, {
-    bootstrap: givenBootstrap(world, given, config).map(hostPort).join(','),
+    bootstrap: resolveBootstrapServers(world, given, config).map(hostPort).join(','),
     ...(config?.http === undefined ? {} : { http: config.http }),
     protocol: isEncrypted ? 'SASL_SSL' : 'SASL_PLAINTEXT',
     // The path is absolute because the files are used from other directories.
@@ -140,14 +140,14 @@ async function writeClientFiles(
 async function passwordFor(
   name: string,
   { passwordFile, clientFiles: directory }: Add,
-  world: DataWorld,
+  world: CliContext,
 ): Promise<string> {
   if (passwordFile === '-') return checked(await textOf(world.input))
   if (passwordFile !== undefined) return readSecret(passwordFile, USER_PASSWORD, world)
   if (directory !== undefined) return Buffer.from(world.env.random.bytes(20)).toString('hex')
   const { askSecret } = world
   if (askSecret === undefined) {
-    throw usage(`there is no terminal to prompt for the password; give the password with --password-file <path>`)
+    throw usageError(`there is no terminal to prompt for the password; give the password with --password-file <path>`)
   }
   const password = checked(await askSecret(`Password for ${name}: `))
   if ((await askSecret('Repeat the password: ')) === password) return password
@@ -165,11 +165,11 @@ function checked(password: string): string {
   return password
 }
 
-function list(world: () => DataWorld): Command {
-  return withAccess(new Command('list'))
+function list(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('list'))
     .description('Lists the users.')
     .option('--json', 'print JSON lines')
-    .action(async (given: AccessOptions & { readonly json?: boolean }) => {
+    .action(async (given: KafkaConnectionOptions & { readonly json?: boolean }) => {
       const here = world()
       const users = await withCluster(here, given, listUsers)
       if (given.json === true) {
@@ -183,12 +183,12 @@ function list(world: () => DataWorld): Command {
     })
 }
 
-function remove(world: () => DataWorld): Command {
-  return withAccess(new Command('delete'))
+function remove(world: () => CliContext): Command {
+  return addKafkaConnectionOptions(new Command('delete'))
     .description('Deletes a user and closes its connections. Its ACLs and quotas are kept.')
     .argument('<name>')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(async (name: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
+    .action(async (name: string, given: KafkaConnectionOptions & { readonly yes?: boolean }, self: Command) => {
       const here = world()
       if (given.yes !== true) {
         const question = `Delete user ${name}?`

@@ -2,7 +2,7 @@
 // idempotent requests during an election or while a node is down.
 
 import type { Command } from 'commander'
-import type { AnswerOf, BodyOf, QueryOf } from '../../admin/api/operation.ts'
+import type { OperationResponse, BodyOf, QueryOf } from '../../admin/api/operation.ts'
 import type { OperationAt, PathOf } from '../../admin/api/operations.ts'
 import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
 import type { ApiErrorCode } from '../../admin/errors.ts'
@@ -15,20 +15,20 @@ import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
 import {
   DEFAULT_HTTP,
-  encryptionHint,
-  type Entry,
+  tlsErrorHint,
+  type HttpRequestCredentials,
   httpTarget,
   LOGIN_HINT,
   TIMEOUT_DEFAULT_S,
 } from './admin-credentials.ts'
 import { type Address, parseAddress } from '../../base/given-values.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import type { SecretReader } from '../options/secret.ts'
 import { retry, type RetryLoop } from '../../env/retry.ts'
 
 /** The timeout of a quick GET if there are other nodes to try. Nodes serve status from memory. */
-const HASTY_MS = 2000
+const QUICK_TIMEOUT_MS = 2000
 
 /** Requests are retried for this many times `--timeout`, which outlasts an election or a node restart. */
 const TIMEOUTS_TO_RETRY = 3
@@ -37,10 +37,10 @@ const RETRY_MS = 250
 const UNANSWERED_ATTEMPTS_MAX = 3
 
 /** No node served the request. A later attempt may succeed. */
-export class NobodyAnswers extends Failure {}
+export class NoNodeAvailable extends Failure {}
 
 /** A node was reached, but a transient condition kept it from responding. */
-class PassingFailure extends NobodyAnswers {
+class TransientFailure extends NoNodeAvailable {
   readonly mayBeDone: boolean
 
   constructor(message: string, mayBeDone: boolean) {
@@ -49,28 +49,28 @@ class PassingFailure extends NobodyAnswers {
   }
 }
 
-export interface AskOptions {
+export interface AdminRequestOptions {
   /** Disables retries, for callers that retry themselves. */
   readonly once?: boolean
 }
 
-interface ChangeOptions extends AskOptions {
+interface ChangeOptions extends AdminRequestOptions {
   /** False for a change that must not be applied twice. It is then retried only if the last attempt certainly had no effect. */
   readonly isRepeatable?: boolean
 }
 
 export type CallHttp = (address: Address, call: HttpCall) => Promise<HttpAnswer>
 
-export interface AdminWorld
+export interface AdminCliContext
   extends
-    Pick<DataWorld, 'environment' | 'env' | 'output' | 'readFile' | 'say'>,
-    Partial<Pick<DataWorld, 'ask' | 'progress'>> {
+    Pick<CliContext, 'environment' | 'env' | 'output' | 'readFile' | 'say'>,
+    Partial<Pick<CliContext, 'ask' | 'progress'>> {
   readonly workingDirectory: string
   readonly readSecret: SecretReader
   readonly callHttp: CallHttp
 }
 
-export interface AdminAccess {
+export interface AdminConnectionOptions {
   readonly http?: string
   readonly tokenFile?: string
   /** The path of a client properties file. */
@@ -80,7 +80,7 @@ export interface AdminAccess {
 }
 
 /** Adds only the HTTP options, for commands that also use the Kafka protocol and already have its options. */
-export function withHttp(command: Command): Command {
+export function addHttpOptions(command: Command): Command {
   return command
     .option(
       '--http <host:port>',
@@ -89,8 +89,8 @@ export function withHttp(command: Command): Command {
     .option('--token-file <path>', `file with the bearer token of the HTTP API (default: $${TOKEN_ENVIRONMENT})`)
 }
 
-export function withAdminAccess(command: Command): Command {
-  return withHttp(command)
+export function addAdminConnectionOptions(command: Command): Command {
+  return addHttpOptions(command)
     .option(
       '--command-config <file>',
       `client properties with the CAs to trust and the user to authenticate as (default: $${COMMAND_CONFIG_ENVIRONMENT})`,
@@ -111,7 +111,7 @@ type NameIn<Path> = Path extends `/cluster/${infer Name}` ? Name : never
 type Get<Name extends string> = OperationAt<'GET', `/cluster/${Name}`>
 type Post<Name extends string> = OperationAt<'POST', `/cluster/${Name}`>
 
-export type CopiedMetadata = AnswerOf<Get<'metadata'>>
+export type CopiedMetadata = OperationResponse<Get<'metadata'>>
 
 /** The result of a request to one address: a response, an API error or a network error. */
 type Outcome =
@@ -120,33 +120,33 @@ type Outcome =
   | { readonly kind: 'silent'; readonly error: NetError }
 
 export class AdminClient {
-  readonly #world: AdminWorld
+  readonly #world: AdminCliContext
   readonly #timeoutMs: number
-  readonly #entry: Entry
+  readonly #credentials: HttpRequestCredentials
   #addresses: readonly Address[]
   /** True once any node has responded. Until then, a refused connection is treated as a wrong address and not retried. */
-  #hasAnswered = false
+  #hasResponded = false
 
   private constructor(
-    world: AdminWorld,
+    world: AdminCliContext,
     timeoutMs: number,
-    { addresses, entry }: { readonly addresses: readonly Address[]; readonly entry: Entry },
+    { addresses, entry }: { readonly addresses: readonly Address[]; readonly entry: HttpRequestCredentials },
   ) {
     this.#world = world
     this.#timeoutMs = timeoutMs
     this.#addresses = addresses
-    this.#entry = entry
+    this.#credentials = entry
   }
 
   /** Resolves the addresses and credentials. Sends no request. */
-  static async open(world: AdminWorld, access: AdminAccess): Promise<AdminClient> {
+  static async open(world: AdminCliContext, access: AdminConnectionOptions): Promise<AdminClient> {
     const { timeoutMs, addresses, entry } = await httpTarget(world, access)
     return new AdminClient(world, timeoutMs, { addresses, entry })
   }
 
   /** Not retried if it is a command's first request, so that a wrong address is reported at once. */
-  status({ once = !this.#hasAnswered }: AskOptions = {}): Promise<ClusterStatus> {
-    return this.#retrying(() => this.#ask<ClusterStatus>('GET', ''), { once })
+  status({ once = !this.#hasResponded }: AdminRequestOptions = {}): Promise<ClusterStatus> {
+    return this.#retrying(() => this.#request<ClusterStatus>('GET', ''), { once })
   }
 
   /** Returns each responding node's own view of the cluster status. */
@@ -156,7 +156,7 @@ export class AdminClient {
       if (nodeId === own.nodeId) return [own]
       if (http === null) return []
       const address = parseAddress(http, `node ${nodeId}`)
-      const outcome = await this.#askOne(address, { method: 'GET', path: '', hasty: true })
+      const outcome = await this.#requestFrom(address, { method: 'GET', path: '', hasty: true })
       return outcome.kind === 'answer' ? [outcome.value as ClusterStatus] : []
     })
     return (await Promise.all(asked)).flat()
@@ -167,7 +167,7 @@ export class AdminClient {
     let after = ''
     for (;;) {
       const path = `?partitions=true${filter}${after}`
-      const { page } = await this.#retrying(() => this.#ask<{ readonly page: PartitionPage }>('GET', path))
+      const { page } = await this.#retrying(() => this.#request<{ readonly page: PartitionPage }>('GET', path))
       yield* page.partitions
       if (page.next === null) return
       after = `&after=${encodeURIComponent(page.next)}`
@@ -178,29 +178,32 @@ export class AdminClient {
   metadataCopy(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedMetadata> {
     const { after, secrets } = options
     const known = after === undefined ? '' : `&after=${after}`
-    return this.#ask<CopiedMetadata>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
+    return this.#request<CopiedMetadata>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
   }
 
   losses(): Promise<Losses> {
-    return this.#retrying(() => this.#ask<Losses>('GET', '/losses'))
+    return this.#retrying(() => this.#request<Losses>('GET', '/losses'))
   }
 
   /** Not retried. Call it after `losses`, which has found a responding node. */
   acceptLoss(request: LossRequest): Promise<AcceptedLosses> {
-    return this.#ask<AcceptedLosses>('POST', '/accept-loss', request)
+    return this.#request<AcceptedLosses>('POST', '/accept-loss', request)
   }
 
   /** Sends a GET under `/cluster`. It gets the full timeout because the node queries other nodes. */
   query<Name extends NameIn<PathOf<'GET'>>>(
     name: Name,
     fields: QueryOf<Get<Name>>,
-    options: AskOptions = {},
-  ): Promise<AnswerOf<Get<Name>>> {
+    options: AdminRequestOptions = {},
+  ): Promise<OperationResponse<Get<Name>>> {
     const pairs = Object.entries(fields as Record<string, string | undefined>).flatMap(([key, value]) =>
       value === undefined ? [] : `${key}=${encodeURIComponent(value)}`,
     )
     const path = `/${name}?${pairs.join('&')}`
-    return this.#retrying(() => this.#ask<AnswerOf<Get<Name>>>('GET', path, undefined, { isSlow: true }), options)
+    return this.#retrying(
+      () => this.#request<OperationResponse<Get<Name>>>('GET', path, undefined, { isSlow: true }),
+      options,
+    )
   }
 
   /** Sets a dynamic broker config for all nodes; null resets it. */
@@ -208,7 +211,7 @@ export class AdminClient {
     const body = value === null ? { unset: [name] } : { set: { [name]: value } }
     await this.#retrying(async () => {
       await this.#findNode()
-      await this.#ask('PATCH', '/configs', body, { base: API_PATH })
+      await this.#request('PATCH', '/configs', body, { base: API_PATH })
     })
   }
 
@@ -228,10 +231,10 @@ export class AdminClient {
     name: Name,
     body: BodyOf<Post<Name>>,
     options: ChangeOptions = {},
-  ): Promise<AnswerOf<Post<Name>>> {
+  ): Promise<OperationResponse<Post<Name>>> {
     return this.#retrying(async () => {
       await this.#findNode()
-      return this.#ask<AnswerOf<Post<Name>>>('POST', `/${name}`, body, options)
+      return this.#request<OperationResponse<Post<Name>>>('POST', `/${name}`, body, options)
     }, options)
   }
 
@@ -244,9 +247,9 @@ export class AdminClient {
   #retrying<T>(attempt: () => Promise<T>, { once = false, isRepeatable = true }: ChangeOptions = {}): Promise<T> {
     const { env, say } = this.#world
     const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
-      if (once || !(error instanceof PassingFailure)) return false
+      if (once || !(error instanceof TransientFailure)) return false
       if (error.mayBeDone && !isRepeatable) return false
-      if (!this.#hasAnswered && loop.attempt >= UNANSWERED_ATTEMPTS_MAX) return false
+      if (!this.#hasResponded && loop.attempt >= UNANSWERED_ATTEMPTS_MAX) return false
       if (loop.attempt === 1) say(`retrying: ${error.message}`)
       return true
     }
@@ -255,7 +258,7 @@ export class AdminClient {
   }
 
   /** Tries each address in turn, and remembers the one that responds as the first to try. Throws `Failure`. */
-  async #ask<T>(
+  async #request<T>(
     method: HttpCall['method'],
     path: string,
     body?: unknown,
@@ -266,8 +269,8 @@ export class AdminClient {
     for (let address = left.shift(); address !== undefined; address = left.shift()) {
       if (errors.has(hostPort(address))) continue
       const hasty = method === 'GET' && left.length > 0 && !isSlow
-      const outcome = await this.#askOne(address, { method, base, path, body, hasty })
-      this.#hasAnswered ||= outcome.kind !== 'silent'
+      const outcome = await this.#requestFrom(address, { method, base, path, body, hasty })
+      this.#hasResponded ||= outcome.kind !== 'silent'
       if (outcome.kind === 'answer') {
         const first = address
         this.#addresses = [first, ...this.#addresses.filter((other) => other !== first)]
@@ -275,13 +278,13 @@ export class AdminClient {
       }
       const isOlder = outcome.kind === 'error' && isUnknownRoute(outcome.error)
       if (outcome.kind === 'error' && isUndecided(outcome.error)) {
-        throw new PassingFailure(outcome.error.message, true)
+        throw new TransientFailure(outcome.error.message, true)
       }
       if (outcome.kind === 'silent' && !isRepeatable && wasConnected(outcome.error)) {
         const text = `${hostPort(address)}: ${outcome.error.message}; the change may still take effect`
-        throw new PassingFailure(text, true)
+        throw new TransientFailure(text, true)
       }
-      if (outcome.kind === 'error' && !isOlder && !asksElsewhere(outcome.error)) {
+      if (outcome.kind === 'error' && !isOlder && !shouldTryAnotherNode(outcome.error)) {
         throw new Failure(this.#explained(outcome.error))
       }
       errors.set(hostPort(address), isOlder ? new Error(OLDER_NODE) : outcome.error)
@@ -289,16 +292,16 @@ export class AdminClient {
       const other = node === undefined ? undefined : await this.#addressOf(address, node)
       if (other !== undefined) left.unshift(other)
     }
-    const mayPass = [...errors.values()].some((error) =>
+    const isTransient = [...errors.values()].some((error) =>
       error instanceof NetError
-        ? this.#hasAnswered || wasConnected(error)
+        ? this.#hasResponded || wasConnected(error)
         : 'code' in error && ['NO_LEADER', 'NOT_READY'].includes(error.code),
     )
-    const text = nobodyDid(errors)
-    throw mayPass ? new PassingFailure(text, false) : new NobodyAnswers(text)
+    const text = allFailedText(errors)
+    throw isTransient ? new TransientFailure(text, false) : new NoNodeAvailable(text)
   }
 
-  async #askOne(
+  async #requestFrom(
     address: Address,
     asked: {
       readonly method: HttpCall['method']
@@ -310,7 +313,7 @@ export class AdminClient {
     },
   ): Promise<Outcome> {
     const { method, base = CLUSTER_PATH, path, body, hasty = false } = asked
-    const { check, checkSecrets, ...entry } = this.#entry
+    const { check, checkSecrets, ...entry } = this.#credentials
     check(address)
     if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
     try {
@@ -318,13 +321,13 @@ export class AdminClient {
         method,
         path: `${base}${path}`,
         ...entry,
-        timeoutMs: hasty ? Math.min(HASTY_MS, this.#timeoutMs) : this.#timeoutMs,
+        timeoutMs: hasty ? Math.min(QUICK_TIMEOUT_MS, this.#timeoutMs) : this.#timeoutMs,
         ...(body === undefined ? {} : { body }),
       })
       return outcomeOf(answer, address)
     } catch (error) {
       if (!(error instanceof NetError)) throw error
-      const hint = entry.tls === undefined ? '' : encryptionHint(error.message)
+      const hint = entry.tls === undefined ? '' : tlsErrorHint(error.message)
       return { kind: 'silent', error: new NetError(error.code, `${error.message}${hint}`) }
     }
   }
@@ -333,13 +336,13 @@ export class AdminClient {
     if (code === 'HTTPS_REQUIRED') {
       return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL`
     }
-    const hasShown = this.#entry.headers?.['authorization'] !== undefined
+    const hasShown = this.#credentials.headers?.['authorization'] !== undefined
     return code === 'UNAUTHORIZED' && !hasShown ? LOGIN_HINT : message
   }
 
-  /** Asks the node at `through` for the HTTP address of `nodeId`. Returns undefined if it is not known. */
+  /** Asks the node at `through` for the HTTP address of `nodeIdType`. Returns undefined if it is not known. */
   async #addressOf(through: Address, nodeId: number): Promise<Address | undefined> {
-    const outcome = await this.#askOne(through, { method: 'GET', path: '' })
+    const outcome = await this.#requestFrom(through, { method: 'GET', path: '' })
     if (outcome.kind !== 'answer') return undefined
     const { nodes } = outcome.value as ClusterStatus
     const http = nodes.find((node) => node.nodeId === nodeId)?.http ?? null
@@ -356,7 +359,7 @@ function isUnknownRoute({ code, message }: ErrorBody): boolean {
 }
 
 /** Whether another node might be able to serve the request that failed with this error. */
-function asksElsewhere({ code }: ErrorBody): boolean {
+function shouldTryAnotherNode({ code }: ErrorBody): boolean {
   return ['NOT_LEADER', 'NO_LEADER', 'NOT_READY', 'INTERNAL'].includes(code)
 }
 
@@ -372,18 +375,18 @@ function wasConnected({ code }: NetError): boolean {
 
 function outcomeOf({ status, body }: HttpAnswer, address: Address): Outcome {
   const value = tryParseJson(body)
-  if (typeof value !== 'object' || value === null) throw stranger(address)
+  if (typeof value !== 'object' || value === null) throw notChronikFailure(address)
   if (status === 200) return { kind: 'answer', value }
   const { error } = value as { readonly error?: Partial<ErrorBody> }
-  if (error?.code === undefined || error.message === undefined) throw stranger(address)
+  if (error?.code === undefined || error.message === undefined) throw notChronikFailure(address)
   return { kind: 'error', error: { ...error, code: error.code, message: error.message } }
 }
 
-function stranger(address: Address): Failure {
+function notChronikFailure(address: Address): Failure {
   return new Failure(`${hostPort(address)} is not a Chronik HTTP API; give a node's HTTP address with --http host:port`)
 }
 
-function nobodyDid(errors: ReadonlyMap<string, Error | ErrorBody>): string {
+function allFailedText(errors: ReadonlyMap<string, Error | ErrorBody>): string {
   const nothingThere = [...errors.values()].every((error) => error instanceof NetError && error.code === 'ECONNREFUSED')
   if (!nothingThere) {
     return [...errors].map(([address, { message }]) => `${address}: ${message}`).join('; ')

@@ -3,9 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
-import type { AdminAccess, AdminWorld } from './admin-client.ts'
+import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
-import { encryptionHint, type Entry, entryOf, httpAddresses } from './admin-credentials.ts'
+import {
+  tlsErrorHint,
+  type HttpRequestCredentials,
+  resolveHttpCredentials,
+  httpAddresses,
+} from './admin-credentials.ts'
 
 const authority = new TestAuthority('authority')
 const login = 'sasl.username=alice\nsasl.password=s:e'
@@ -16,20 +21,20 @@ const files: Readonly<Record<string, string>> = {
   ca: Buffer.from(authority.certificate).toString(),
 }
 
-async function entry(access: AdminAccess, environment = {}): Promise<Entry> {
+async function entry(access: AdminConnectionOptions, environment = {}): Promise<HttpRequestCredentials> {
   const world = {
     environment,
     workingDirectory: '/',
     say: () => assert.fail('there is nothing to say'),
     readFile: (path: string) => Promise.resolve(Buffer.from(files[path]!)),
     readSecret: () => Promise.resolve({ text: 'secret\n', worldReadable: false }),
-  } as Partial<AdminWorld> as AdminWorld
+  } as Partial<AdminCliContext> as AdminCliContext
   const { scheme } = httpAddresses(access.http ?? '127.0.0.1:6092', '--http')
   const config = await commandConfigOf(world, access)
-  return entryOf(world, access, { scheme, config })
+  return resolveHttpCredentials(world, access, { scheme, config })
 }
 
-const sent = ({ headers }: Entry) => headers?.['authorization']
+const sent = ({ headers }: HttpRequestCredentials) => headers?.['authorization']
 const alice = `Basic ${Buffer.from('alice:s:e').toString('base64')}`
 const there = { host: '10.0.0.1', port: 6092 }
 
@@ -64,5 +69,5 @@ test('addresses may be given as URLs', () => {
   const addresses = [there, { host: '::1', port: 1 }]
   assert.deepEqual(httpAddresses('https://10.0.0.1:6092/, HTTPS://[::1]:1', 'x'), { addresses, scheme: 'https' })
   assert.throws(() => httpAddresses('https://a:1,b:1', 'x'), /the same scheme/)
-  assert.match(encryptionHint('EPROTO wrong version number'), /does that port use TLS/)
+  assert.match(tlsErrorHint('EPROTO wrong version number'), /does that port use TLS/)
 })

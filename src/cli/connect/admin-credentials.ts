@@ -1,13 +1,13 @@
 // How commands authenticate to the HTTP API: with the nodes' bearer token, or with the truststore, certificate, user and password
 // that `--command-config` also sets for the Kafka protocol.
 
-import { type Address, parseAddresses, positive } from '../../base/given-values.ts'
-import { Failure, usage } from '../../base/failure.ts'
+import { type Address, parseAddresses, parsePositiveNumber } from '../../base/given-values.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { PasswordLogin } from '../../client/login.ts'
 import type { HttpCall } from '../../env/node/http-client.ts'
 import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
-import type { AdminAccess, AdminWorld } from './admin-client.ts'
+import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
 import { truststoreHint } from './cluster-errors.ts'
 import { type CommandConfig, HTTP_PROPERTY } from './command-config.ts'
@@ -20,13 +20,13 @@ export const TIMEOUT_DEFAULT_S = 10
 
 export interface HttpTarget {
   readonly addresses: readonly Address[]
-  readonly entry: Entry
+  readonly entry: HttpRequestCredentials
   readonly timeoutMs: number
 }
 
 /** The nodes and credentials that the options, the environment and the command config name. */
-export async function httpTarget(world: AdminWorld, access: AdminAccess): Promise<HttpTarget> {
-  const timeoutMs = positive(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
+export async function httpTarget(world: AdminCliContext, access: AdminConnectionOptions): Promise<HttpTarget> {
+  const timeoutMs = parsePositiveNumber(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
   const config = await commandConfigOf(world, access)
   const fromEnvironment = world.environment[HTTP_ENVIRONMENT]
   const elsewhere = fromEnvironment === undefined ? HTTP_PROPERTY : HTTP_ENVIRONMENT
@@ -34,7 +34,7 @@ export async function httpTarget(world: AdminWorld, access: AdminAccess): Promis
     access.http ?? fromEnvironment ?? config?.http ?? DEFAULT_HTTP,
     access.http === undefined ? elsewhere : '--http',
   )
-  const entry = await entryOf(world, access, { scheme, config })
+  const entry = await resolveHttpCredentials(world, access, { scheme, config })
   return { timeoutMs, addresses, entry }
 }
 
@@ -54,23 +54,23 @@ export function httpAddresses(text: string, place: string): HttpAddresses {
     schemes.add(scheme?.toLowerCase() as Scheme | undefined)
     return address
   })
-  if (schemes.size > 1) throw usage(`${place}: all addresses must have the same scheme`)
+  if (schemes.size > 1) throw usageError(`${place}: all addresses must have the same scheme`)
   return { addresses: parseAddresses(bare.join(), place), scheme: [...schemes][0] }
 }
 
 /** The TLS settings and authentication headers for every HTTP request to the nodes. */
-export interface Entry extends Pick<HttpCall, 'tls' | 'headers'> {
+export interface HttpRequestCredentials extends Pick<HttpCall, 'tls' | 'headers'> {
   /** Throws if a request to this address would send a password unencrypted over the network. */
   check(address: Address): void
   /** Throws if secrets in a response from this address would cross the network unencrypted. */
   checkSecrets(address: Address): void
 }
 
-export async function entryOf(
-  world: AdminWorld,
-  access: AdminAccess,
+export async function resolveHttpCredentials(
+  world: AdminCliContext,
+  access: AdminConnectionOptions,
   { scheme, config }: Pick<HttpAddresses, 'scheme'> & { readonly config: CommandConfig | undefined },
-): Promise<Entry> {
+): Promise<HttpRequestCredentials> {
   const { tls: trust, login: sasl } = config?.connection ?? {}
   // An OAuth token is meant for the Kafka listener.
   const login = sasl?.mechanism === 'OAUTHBEARER' ? undefined : sasl
@@ -108,7 +108,7 @@ export const LOGIN_HINT =
   `sasl.password with --command-config ($${COMMAND_CONFIG_ENVIRONMENT})`
 
 /** Returns a hint at the likely TLS cause of a connection error, or an empty string. */
-export function encryptionHint(message: string, truststore = truststoreHint()): string {
+export function tlsErrorHint(message: string, truststore = truststoreHint()): string {
   if (/wrong version|packet length|EPROTO/i.test(message)) {
     return ' (does that port use TLS? If not, use http://host:port)'
   }

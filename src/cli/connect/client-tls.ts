@@ -1,21 +1,21 @@
 // The keystore and truststore that a client properties file names.
 
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import { KeyStoreError } from '../../security/key-store.ts'
 import {
-  authoritiesFrom,
-  identityFrom,
-  type SettingText,
-  storeFiles,
-  versionsFrom,
+  caCertificatesFromSettings,
+  tlsIdentityFromSettings,
+  type SettingLookup,
+  tlsStorePaths,
+  tlsVersionsFromSettings,
 } from '../../security/store-settings.ts'
 
 /** Reads a file. Throws DiskError, or a usage error if the file does not exist. */
 export type FileReader = (path: string) => Promise<Uint8Array>
 
 /** The properties of keystores and truststores. */
-export const STORE_PROPERTIES: readonly string[] = [
+export const TLS_STORE_PROPERTIES: readonly string[] = [
   'ssl.certificate.location',
   'ssl.key.location',
   'ssl.key.password',
@@ -40,18 +40,18 @@ export const JAVA_TLS_PROPERTIES: readonly string[] = [
 ]
 
 /** Redacts a property name for an error message: a line that lacks its separator is parsed with the secret as part of the name. */
-export const withoutSecret = (name: string): string =>
+export const redactPropertyName = (name: string): string =>
   name.replace(/(password|secret|auth\.token|user\.info).+/s, '$1…')
 
 /** Builds the TLS settings from the properties of the file at `path`. Throws a usage error (exit code 2) if they are invalid. */
-export async function tlsFrom(path: string, given: SettingText, read: FileReader): Promise<ConnectTls> {
+export async function tlsFromProperties(path: string, given: SettingLookup, read: FileReader): Promise<ConnectTls> {
   const text = await withSeparateFiles(given, read)
   const files = new Map<string, Uint8Array>()
-  for (const file of storeFiles(text)) files.set(file, await read(file))
+  for (const file of tlsStorePaths(text)) files.set(file, await read(file))
   try {
-    const identity = identityFrom(text, files)
-    const authorities = authoritiesFrom(text, files)
-    const versions = versionsFrom(text)
+    const identity = tlsIdentityFromSettings(text, files)
+    const authorities = caCertificatesFromSettings(text, files)
+    const versions = tlsVersionsFromSettings(text)
     return {
       ...(identity === undefined ? {} : { identity }),
       ...(authorities === undefined ? {} : { authorities }),
@@ -59,12 +59,12 @@ export async function tlsFrom(path: string, given: SettingText, read: FileReader
     }
   } catch (error) {
     if (!(error instanceof KeyStoreError)) throw error
-    throw usage(`${path}: ${error.message}`)
+    throw usageError(`${path}: ${error.message}`)
   }
 }
 
 /** Supports librdkafka's settings, which name separate files for the certificate and its key. */
-async function withSeparateFiles(given: SettingText, read: FileReader): Promise<SettingText> {
+async function withSeparateFiles(given: SettingLookup, read: FileReader): Promise<SettingLookup> {
   const certificate = given('ssl.certificate.location')
   const key = given('ssl.key.location')
   if (certificate === '' && key === '') return given

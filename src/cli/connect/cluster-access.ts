@@ -2,7 +2,7 @@
 // request errors to the user.
 
 import type { Command } from 'commander'
-import { positive, type Address, parseAddresses } from '../../base/given-values.ts'
+import { parsePositiveNumber, type Address, parseAddresses } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
@@ -10,15 +10,15 @@ import { parsePointInTime } from '../../base/point-in-time.ts'
 import { localOffsetMs } from '../../env/node/dates.ts'
 import { BOOTSTRAP_ENVIRONMENT, COMMAND_CONFIG_ENVIRONMENT } from './access-variables.ts'
 import { type CommandConfig, readCommandConfig } from './command-config.ts'
-import type { DataWorld } from '../data-world.ts'
-import { usage } from '../../base/failure.ts'
-import { explained } from './cluster-errors.ts'
-import { bootstrapServer } from '../kafka-spellings.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import type { CliContext } from '../data-world.ts'
+import { usageError } from '../../base/failure.ts'
+import { explainClientError } from './cluster-errors.ts'
+import { bootstrapServerAlias } from '../kafka-spellings.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
 const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'
 
-export interface AccessOptions {
+export interface KafkaConnectionOptions {
   readonly bootstrap?: string
   /** The path of a client properties file. */
   readonly commandConfig?: string
@@ -29,13 +29,13 @@ export interface AccessOptions {
 const TIMEOUT_DEFAULT_S = 30
 
 /** Adds the connection options that all Kafka client commands share. */
-export function withAccess(command: Command): Command {
+export function addKafkaConnectionOptions(command: Command): Command {
   return command
     .option(
       '-b, --bootstrap <host:port>',
       `bootstrap servers, comma-separated; also --bootstrap-server (default: $${BOOTSTRAP_ENVIRONMENT} or ${DEFAULT_BOOTSTRAP})`,
     )
-    .addOption(bootstrapServer())
+    .addOption(bootstrapServerAlias())
     .option(
       '--command-config <file>',
       `client properties for TLS and SASL, as for Kafka's tools (default: $${COMMAND_CONFIG_ENVIRONMENT})`,
@@ -46,12 +46,12 @@ export function withAccess(command: Command): Command {
 
 /** Connects to the cluster and runs `action`. Client errors become a `Failure` that says what to do. */
 export async function withCluster<T>(
-  world: DataWorld,
-  options: AccessOptions,
+  world: CliContext,
+  options: KafkaConnectionOptions,
   action: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
   const config = await commandConfigOf(world, options)
-  const bootstrap = givenBootstrap(world, options, config)
+  const bootstrap = resolveBootstrapServers(world, options, config)
   const cluster = new Cluster(world.env, {
     ...config?.connection,
     bootstrap,
@@ -70,35 +70,35 @@ export async function withCluster<T>(
     isConnected = true
     return await action(cluster)
   } catch (error) {
-    throw explained(error, {
+    throw explainClientError(error, {
       where: bootstrap.map(hostPort).join(', '),
       isConnected,
       usesTls: config?.connection.tls !== undefined,
       usesSasl: config?.connection.login !== undefined,
-      suggest: (words) => suggested(world, options, words),
+      suggest: (words) => suggestedCommand(world, options, words),
     })
   } finally {
     cluster.close()
   }
 }
 
-export function timeoutMsOf({ timeout }: AccessOptions): number {
-  return positive(timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
+export function timeoutMsOf({ timeout }: KafkaConnectionOptions): number {
+  return parsePositiveNumber(timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
 }
 
 /** Reads the client properties file. Returns undefined if neither the option nor the environment names one. */
 export async function commandConfigOf(
-  world: Pick<DataWorld, 'environment' | 'readFile'>,
-  { commandConfig }: Pick<AccessOptions, 'commandConfig'>,
+  world: Pick<CliContext, 'environment' | 'readFile'>,
+  { commandConfig }: Pick<KafkaConnectionOptions, 'commandConfig'>,
 ): Promise<CommandConfig | undefined> {
   const path = commandConfig ?? world.environment[COMMAND_CONFIG_ENVIRONMENT] ?? ''
   if (path === '') return undefined
   return readCommandConfig(path, world.readFile)
 }
 
-export function givenBootstrap(
-  world: DataWorld,
-  { bootstrap }: AccessOptions,
+export function resolveBootstrapServers(
+  world: CliContext,
+  { bootstrap }: KafkaConnectionOptions,
   config: CommandConfig | undefined,
 ): Address[] {
   const fromEnvironment = world.environment[BOOTSTRAP_ENVIRONMENT]
@@ -112,21 +112,21 @@ export function givenBootstrap(
  * Parses a user-supplied time into Unix milliseconds, or throws a usage error that names the option `place`. The caller should print
  * how the time was interpreted.
  */
-export function timeMs(text: string, place: string, { env }: Pick<DataWorld, 'env'>): number {
+export function parseTimeOptionMs(text: string, place: string, { env }: Pick<CliContext, 'env'>): number {
   const found = parsePointInTime(text, { nowMs: env.clock.nowMs(), offsetMs: localOffsetMs })
-  if (!found.ok) throw usage(`${place}: ${found.message}`)
+  if (!found.ok) throw usageError(`${place}: ${found.message}`)
   // Negative timestamps have special meanings in Kafka.
   return Math.max(0, found.timeMs)
 }
 
 /** Collects an option that may be given several times. */
-export function collect(value: string, before: readonly string[] = []): string[] {
+export function collectRepeatedOption(value: string, before: readonly string[] = []): string[] {
   return [...before, value]
 }
 
 /** Splits `name=value`, or throws a usage error that names the option `place`. */
-export function assignment(text: string, place: string): [string, string] {
+export function parseNameValueOption(text: string, place: string): [string, string] {
   const at = text.indexOf('=')
-  if (at <= 0) throw usage(`${place}: ${text} is not of the form name=value`)
+  if (at <= 0) throw usageError(`${place}: ${text} is not of the form name=value`)
   return [text.slice(0, at), text.slice(at + 1)]
 }

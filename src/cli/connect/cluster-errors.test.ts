@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestError } from '../../client/client-error.ts'
-import { explained } from './cluster-errors.ts'
+import { explainClientError } from './cluster-errors.ts'
 
 test('a bootstrap server that responded is not blamed for a node that is down', () => {
   const refused = new RequestError('not-sent', 'connect ECONNREFUSED 127.0.0.1:9094')
   const attempt = { where: '127.0.0.1:9092', usesTls: false, usesSasl: false, suggest: String }
-  const text = (isConnected: boolean): string => String(explained(refused, { ...attempt, isConnected }))
+  const text = (isConnected: boolean): string => String(explainClientError(refused, { ...attempt, isConnected }))
   assert.match(text(false), /nothing listens at 127\.0\.0\.1:9092/)
   assert.match(text(true), /connected through 127\.0\.0\.1:9092, but a node .* is down.*127\.0\.0\.1:9094/)
 })

@@ -3,8 +3,8 @@
 import { groupConfigs } from '../../base/config/group-configs.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { Failure } from '../../base/failure.ts'
-import { nearest } from '../../base/nearest.ts'
-import { visibleText } from '../../base/visible-text.ts'
+import { nearestName } from '../../base/nearest.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
 
@@ -13,7 +13,7 @@ const FLAGS = {
   noListener: `start a node with "chronik start", or give a node's address with --bootstrap host:port`,
 }
 
-export interface Attempt {
+export interface ClientErrorContext {
   /** The bootstrap addresses. */
   readonly where: string
   /** Whether one of them has responded. */
@@ -27,8 +27,8 @@ export interface Attempt {
 }
 
 /** Converts a client error into a `Failure` with a hint. Returns other errors unchanged. */
-export function explained(error: unknown, attempt: Attempt): unknown {
-  const failure = (text: string): Failure => new Failure(visibleText(text), { cause: error })
+export function explainClientError(error: unknown, attempt: ClientErrorContext): unknown {
+  const failure = (text: string): Failure => new Failure(escapeControlCharacters(text), { cause: error })
   if (error instanceof RequestError) return failure(requestText(error, attempt))
   if (error instanceof KafkaError) {
     const hint = hintFor(error, attempt)
@@ -41,7 +41,7 @@ export function explained(error: unknown, attempt: Attempt): unknown {
 export const truststoreHint = (flag = FLAGS.config): string =>
   ` (set ssl.truststore.location in the ${flag} file to the CA certificates to trust)`
 
-function requestText({ fault, message }: RequestError, attempt: Attempt): string {
+function requestText({ fault, message }: RequestError, attempt: ClientErrorContext): string {
   const { where, isConnected, usesTls, usesSasl, flags = FLAGS } = attempt
   if (!isConnected && /malformed response|no version of Metadata/.test(message) && !usesTls) {
     return `${message} (is that a broker's plaintext listener, and not its HTTP, controller or TLS port?)`
@@ -71,11 +71,11 @@ function requestText({ fault, message }: RequestError, attempt: Attempt): string
 function configNameHint(message: string): string | undefined {
   const [, kind, name] = /Unknown (topic|group) config name: (\S+)$/.exec(message) ?? []
   if (name === undefined) return undefined
-  const near = nearest(name, Object.keys(kind === 'topic' ? topicConfigs : groupConfigs))
+  const near = nearestName(name, Object.keys(kind === 'topic' ? topicConfigs : groupConfigs))
   return near === undefined ? 'docs/reference/configuration.md lists all' : `did you mean ${near}?`
 }
 
-function hintFor({ error, message }: KafkaError, { suggest }: Attempt): string | undefined {
+function hintFor({ error, message }: KafkaError, { suggest }: ClientErrorContext): string | undefined {
   switch (error) {
     case 'INVALID_CONFIG':
       return configNameHint(message)

@@ -4,18 +4,24 @@
 import type { ConnectionOptions } from '../../client/connection.ts'
 import type { ClientLogin } from '../../client/login.ts'
 import {
-  asksForLogin,
-  encrypts,
+  protocolUsesSasl,
+  protocolUsesTls,
   SECURITY_PROTOCOLS,
   type SecurityProtocol,
   securityProtocolOf,
 } from '../../security/security-protocol.ts'
-import type { SettingText } from '../../security/store-settings.ts'
-import { type FileReader, JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from './client-tls.ts'
-import { wholeTextOf } from '../text-encoding.ts'
-import { usage } from '../../base/failure.ts'
-import { loginIn, OAUTH_PROPERTIES } from './login-config.ts'
-import { nearest } from '../../base/nearest.ts'
+import type { SettingLookup } from '../../security/store-settings.ts'
+import {
+  type FileReader,
+  JAVA_TLS_PROPERTIES,
+  TLS_STORE_PROPERTIES,
+  tlsFromProperties,
+  redactPropertyName,
+} from './client-tls.ts'
+import { tryDecodeTextFile } from '../text-encoding.ts'
+import { usageError } from '../../base/failure.ts'
+import { passwordLoginFromProperties, OAUTH_PROPERTIES } from './login-config.ts'
+import { nearestName } from '../../base/nearest.ts'
 import { parseProperties } from '../options/properties.ts'
 
 export interface CommandConfig {
@@ -29,7 +35,7 @@ export interface CommandConfig {
   /** `chronik.http`: the nodes' HTTP addresses. Other clients ignore this property. */
   readonly http: string | undefined
   /** Looks up any property by name. */
-  readonly text: SettingText
+  readonly text: SettingLookup
   /** The names of all properties in the file. */
   readonly names: readonly string[]
 }
@@ -37,7 +43,7 @@ export interface CommandConfig {
 export const HTTP_PROPERTY = 'chronik.http'
 
 /** Maps librdkafka's property names to those of the Java client. */
-const OTHER_NAMES: Readonly<Record<string, string>> = {
+const LIBRDKAFKA_ALIASES: Readonly<Record<string, string>> = {
   'metadata.broker.list': 'bootstrap.servers',
   'ssl.ca.location': 'ssl.truststore.location',
   'ssl.ca.pem': 'ssl.truststore.certificates',
@@ -58,25 +64,25 @@ const KNOWN: readonly string[] = [
   ...Object.values(OAUTH_PROPERTIES).flat(),
   'ssl.endpoint.identification.algorithm',
   'ssl.enabled.protocols',
-  ...STORE_PROPERTIES,
+  ...TLS_STORE_PROPERTIES,
 ]
 
 /** Reads the client properties file at `path`. Throws a usage error (exit code 2) if it is invalid. */
 export async function readCommandConfig(path: string, read: FileReader): Promise<CommandConfig> {
   const texts = new Map<string, string>()
   for (const { name, text } of propertiesIn(path, await read(path))) {
-    const known = OTHER_NAMES[name] ?? name
+    const known = LIBRDKAFKA_ALIASES[name] ?? name
     checkName(path, known)
     texts.set(known, text.trim())
   }
-  const text: SettingText = (name) => texts.get(name) ?? ''
+  const text: SettingLookup = (name) => texts.get(name) ?? ''
   const protocol = protocolIn(path, text('security.protocol'))
-  const anyName = !checksNames(path, texts.get('ssl.endpoint.identification.algorithm'))
-  const tls = encrypts(protocol) ? await tlsFrom(path, text, read) : undefined
+  const anyName = !verifiesHostNames(path, texts.get('ssl.endpoint.identification.algorithm'))
+  const tls = protocolUsesTls(protocol) ? await tlsFromProperties(path, text, read) : undefined
   return {
     connection: {
       ...(tls === undefined ? {} : { tls: { ...tls, ...(anyName ? { anyName } : {}) } }),
-      ...(asksForLogin(protocol) ? { login: await saslLogin(path, text, read) } : {}),
+      ...(protocolUsesSasl(protocol) ? { login: await saslLogin(path, text, read) } : {}),
     },
     protocol,
     authorities: texts.get('ssl.truststore.location'),
@@ -88,20 +94,20 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
 }
 
 /** Properties that only librdkafka has. It takes their values verbatim, without Java's escapes. */
-const AS_IT_IS = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
+const VERBATIM_PROPERTY = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
 
 function propertiesIn(path: string, bytes: Uint8Array) {
   // Java saves properties files as Latin-1.
-  const whole = wholeTextOf(bytes) ?? Buffer.from(bytes).toString('latin1')
+  const whole = tryDecodeTextFile(bytes) ?? Buffer.from(bytes).toString('latin1')
   const lines = whole.split(/\r\n|\r|\n/)
   try {
     return parseProperties(whole).map(({ name, text, line }) => ({
       name,
-      text: AS_IT_IS.exec(lines[line - 1] ?? '')?.[1] ?? text,
+      text: VERBATIM_PROPERTY.exec(lines[line - 1] ?? '')?.[1] ?? text,
     }))
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    throw usage(`${path}: ${error.message}`)
+    throw usageError(`${path}: ${error.message}`)
   }
 }
 
@@ -109,28 +115,28 @@ function propertiesIn(path: string, bytes: Uint8Array) {
 function checkName(path: string, name: string): void {
   if (KNOWN.includes(name) || !/^(ssl|sasl|security|enable\.ssl)\./.test(name)) return
   if (JAVA_TLS_PROPERTIES.includes(name) || LOGIN_TIMING.test(name)) return
-  const near = nearest(name, KNOWN)
+  const near = nearestName(name, KNOWN)
   const hint = near === undefined ? 'this client does not support it' : `did you mean ${near}?`
-  throw usage(`${path}: ${withoutSecret(name)}: ${hint}`)
+  throw usageError(`${path}: ${redactPropertyName(name)}: ${hint}`)
 }
 
 function protocolIn(path: string, text: string): SecurityProtocol {
   const protocol = text === '' ? 'PLAINTEXT' : securityProtocolOf(text)
   if (protocol === undefined) {
-    throw usage(`${path}: security.protocol=${text} is not valid; give one of ${SECURITY_PROTOCOLS.join(', ')}`)
+    throw usageError(`${path}: security.protocol=${text} is not valid; give one of ${SECURITY_PROTOCOLS.join(', ')}`)
   }
   return protocol
 }
 
-async function saslLogin(path: string, text: SettingText, read: FileReader): Promise<ClientLogin> {
-  if (text('sasl.mechanism').toUpperCase() !== 'OAUTHBEARER') return loginIn(path, text)
-  const { bearerLoginIn } = await import('./oauth-config.ts')
-  return bearerLoginIn(path, text, read)
+async function saslLogin(path: string, text: SettingLookup, read: FileReader): Promise<ClientLogin> {
+  if (text('sasl.mechanism').toUpperCase() !== 'OAUTHBEARER') return passwordLoginFromProperties(path, text)
+  const { oauthLoginFromProperties } = await import('./oauth-config.ts')
+  return oauthLoginFromProperties(path, text, read)
 }
 
 /** Whether to verify host names. The Java client disables the check with an empty value, librdkafka with `none`. */
-function checksNames(path: string, algorithm = 'https'): boolean {
+function verifiesHostNames(path: string, algorithm = 'https'): boolean {
   if (algorithm === '' || algorithm === 'none') return false
   if (algorithm.toLowerCase() === 'https') return true
-  throw usage(`${path}: ssl.endpoint.identification.algorithm must be https or none, not ${algorithm}`)
+  throw usageError(`${path}: ssl.endpoint.identification.algorithm must be https or none, not ${algorithm}`)
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loginIn } from './login-config.ts'
+import { passwordLoginFromProperties } from './login-config.ts'
 
 const read = (settings: Readonly<Record<string, string>>) =>
-  loginIn('client.properties', (name) => settings[name] ?? '')
+  passwordLoginFromProperties('client.properties', (name) => settings[name] ?? '')
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
 
 test('parses SASL credentials in the Java and librdkafka formats', () => {

@@ -3,7 +3,7 @@
 
 import { type PasswordLogin, LOGIN_MECHANISMS } from '../../client/login.ts'
 import { parseJaas } from '../../base/config/jaas.ts'
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 
 /** The property names accepted for each OAUTHBEARER setting. */
 export const OAUTH_PROPERTIES = {
@@ -21,28 +21,28 @@ export const OAUTH_PROPERTIES = {
 export type OAuthSetting = keyof typeof OAUTH_PROPERTIES
 
 /** `text` returns a property's value, or '' if unset. Throws a usage error (exit code 2) if the file at `path` is invalid. */
-export function loginIn(path: string, text: (name: string) => string): PasswordLogin {
+export function passwordLoginFromProperties(path: string, text: (name: string) => string): PasswordLogin {
   const given = text('sasl.mechanism')
   const mechanism = LOGIN_MECHANISMS.find((one) => one === (given || 'SCRAM-SHA-512').toUpperCase())
   if (mechanism === undefined) {
-    throw usage(
+    throw usageError(
       `${path}: sasl.mechanism=${given}: this client supports only ${LOGIN_MECHANISMS.join(', ')}, OAUTHBEARER`,
     )
   }
   const stray = Object.values(OAUTH_PROPERTIES)
     .flat()
     .find((name) => name.startsWith('sasl.') && text(name) !== '')
-  if (stray !== undefined) throw usage(`${path}: ${stray} needs sasl.mechanism=OAUTHBEARER`)
+  if (stray !== undefined) throw usageError(`${path}: ${stray} needs sasl.mechanism=OAUTHBEARER`)
   const jaas = jaasOptions(path, text('sasl.jaas.config'))
   const user = jaas.get('username') ?? text('sasl.username')
   const password = jaas.get('password') ?? text('sasl.password')
   const isToken = jaas.get('tokenauth')?.toLowerCase() === 'true' ? { isToken: true } : {}
   if (user !== '' && password !== '') return { mechanism, user, password, ...isToken }
-  throw usage(`${path}: no SASL credentials; give sasl.username and sasl.password, or both in sasl.jaas.config`)
+  throw usageError(`${path}: no SASL credentials; give sasl.username and sasl.password, or both in sasl.jaas.config`)
 }
 
 export function jaasOptions(path: string, config: string): ReadonlyMap<string, string> {
   const options = config.trim() === '' ? new Map<string, string>() : parseJaas(config)?.options
   if (options !== undefined) return options
-  throw usage(`${path}: sasl.jaas.config is not of the form: class required name="value" …;`)
+  throw usageError(`${path}: sasl.jaas.config is not of the form: class required name="value" …;`)
 }

@@ -1,12 +1,18 @@
 // The OAUTHBEARER settings of a client properties file, in the spellings of Kafka's Java client, librdkafka and Strimzi.
 
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import type { OAuthLogin } from '../../client/login.ts'
-import { grantedTokens, type TokenSource, unsecuredTokens } from '../../client/oauth-tokens.ts'
+import { clientCredentialsTokenSource, type TokenSource, unsecuredTokenSource } from '../../client/oauth-tokens.ts'
 import { NodeClock } from '../../env/node/node-clock.ts'
 import { NodeOutgoingHttp } from '../../env/node/node-outgoing-http.ts'
-import type { SettingText } from '../../security/store-settings.ts'
-import { type FileReader, JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from './client-tls.ts'
+import type { SettingLookup } from '../../security/store-settings.ts'
+import {
+  type FileReader,
+  JAVA_TLS_PROPERTIES,
+  TLS_STORE_PROPERTIES,
+  tlsFromProperties,
+  redactPropertyName,
+} from './client-tls.ts'
 import { jaasOptions, OAUTH_PROPERTIES, type OAuthSetting } from './login-config.ts'
 import { textOfFile } from '../text-encoding.ts'
 
@@ -29,7 +35,7 @@ const OTHER_STRIMZI_OPTION =
 function isUnsupported([option, value]: readonly [string, string]): boolean {
   const name = option.replace(/^oauth\./, '')
   if (name === 'ssl.endpoint.identification.algorithm') return value.toLowerCase() !== 'https'
-  if (name.startsWith('ssl.')) return ![...STORE_PROPERTIES, ...JAVA_TLS_PROPERTIES].includes(name)
+  if (name.startsWith('ssl.')) return ![...TLS_STORE_PROPERTIES, ...JAVA_TLS_PROPERTIES].includes(name)
   return name !== option && !Object.values(JAAS_NAMES).flat().includes(option) && !OTHER_STRIMZI_OPTION.test(option)
 }
 
@@ -40,7 +46,11 @@ interface Settings {
 }
 
 /** Builds the OAUTHBEARER login. Throws a usage error (exit code 2) if the file at `path` is invalid. */
-export async function bearerLoginIn(path: string, text: SettingText, read: FileReader): Promise<OAuthLogin> {
+export async function oauthLoginFromProperties(
+  path: string,
+  text: SettingLookup,
+  read: FileReader,
+): Promise<OAuthLogin> {
   const jaas = jaasOptions(path, text('sasl.jaas.config'))
   const setting = (name: OAuthSetting): string =>
     [...OAUTH_PROPERTIES[name].map(text), ...(JAAS_NAMES[name] ?? []).map((option) => jaas.get(option) ?? '')].find(
@@ -48,14 +58,14 @@ export async function bearerLoginIn(path: string, text: SettingText, read: FileR
     ) ?? ''
   const custom = OAUTH_PROPERTIES.classes.find((name) => !BUILT_IN_CLASS.test(text(name)))
   if (custom !== undefined) {
-    throw usage(
+    throw usageError(
       `${path}: ${custom}: this client can't run the Java class ${text(custom)}; ` +
         `keep a current token in a file, and set ${OAUTH_PROPERTIES.url[0]}=file:/PATH instead`,
     )
   }
   const [unsupported] = [...jaas].find(isUnsupported) ?? []
   if (unsupported !== undefined) {
-    throw usage(`${path}: sasl.jaas.config: this client does not support ${withoutSecret(unsupported)}`)
+    throw usageError(`${path}: sasl.jaas.config: this client does not support ${redactPropertyName(unsupported)}`)
   }
   const extensions = [
     ...withPrefix(jaas, /^(extension_|unsecuredLoginExtension_|oauth\.sasl\.extension\.)/).map((pair) =>
@@ -66,7 +76,7 @@ export async function bearerLoginIn(path: string, text: SettingText, read: FileR
       .filter((pair) => pair !== ''),
   ]
   if (!extensions.every((pair) => /^(?!auth=)[A-Za-z]+=[ -~]+$/.test(pair))) {
-    throw usage(`${path}: a SASL extension needs a name of letters and a value of ASCII characters`)
+    throw usageError(`${path}: a SASL extension needs a name of letters and a value of ASCII characters`)
   }
   return { mechanism: 'OAUTHBEARER', token: await tokenSource({ path, jaas, setting }, read), extensions }
 }
@@ -83,26 +93,26 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
     return token
   }
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.username + url.password !== '') {
-    throw usage(`${path}: ${OAUTH_PROPERTIES.url[0]} must be an https, http or file URL without credentials`)
+    throw usageError(`${path}: ${OAUTH_PROPERTIES.url[0]} must be an https, http or file URL without credentials`)
   }
   const encoded = setting('urlEncode').toLowerCase() === 'true' ? encodeURIComponent : String
   const [clientId, clientSecret] = [encoded(setting('clientId')), encoded(setting('clientSecret'))]
   if (clientId === '' || clientSecret === '') {
-    throw usage(`${path}: no OAuth client credentials; give clientId and clientSecret in sasl.jaas.config`)
+    throw usageError(`${path}: no OAuth client credentials; give clientId and clientSecret in sasl.jaas.config`)
   }
-  const { authorities, identity } = await tlsFrom(
+  const { authorities, identity } = await tlsFromProperties(
     path,
     (name) =>
       jaas.get(name) ?? jaas.get(`oauth.${name}`) ?? (name === 'ssl.truststore.location' ? setting('authorities') : ''),
     read,
   )
   if (identity !== undefined) {
-    throw usage(`${path}: sasl.jaas.config: a client certificate for the token endpoint is not supported`)
+    throw usageError(`${path}: sasl.jaas.config: a client certificate for the token endpoint is not supported`)
   }
   if (authorities !== undefined && url.protocol === 'http:') {
-    throw usage(`${path}: a truststore for the token endpoint needs an https URL`)
+    throw usageError(`${path}: a truststore for the token endpoint needs an https URL`)
   }
-  return grantedTokens(
+  return clientCredentialsTokenSource(
     { clock: new NodeClock(), http: new NodeOutgoingHttp() },
     { url: url.href, clientId, clientSecret, scope: setting('scope'), authorities },
   )
@@ -118,9 +128,9 @@ function unsecuredSource({ path, jaas }: Settings): TokenSource {
       value.slice(1).split(value.charAt(0)),
     ]),
   ]
-  if (claims.length === 0) throw usage(`${path}: OAUTHBEARER needs ${OAUTH_PROPERTIES.url[0]}`)
+  if (claims.length === 0) throw usageError(`${path}: OAUTHBEARER needs ${OAUTH_PROPERTIES.url[0]}`)
   const lifetimeS = Number(jaas.get('unsecuredLoginLifetimeSeconds') ?? 3600)
-  return unsecuredTokens(new NodeClock(), Object.fromEntries(claims), lifetimeS)
+  return unsecuredTokenSource(new NodeClock(), Object.fromEntries(claims), lifetimeS)
 }
 
 /** Returns the options whose names start with the prefix, with the prefix removed. */

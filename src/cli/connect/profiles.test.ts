@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
-import { EXAMPLE, profileNameOf, profilesPath, readProfiles, variablesOf } from './profiles.ts'
+import { EXAMPLE_PROFILE, profileNameOf, profilesPath, readProfiles, profileEnvironmentVariables } from './profiles.ts'
 
 const folder = temporaryFolder('profiles')
 const path = join(folder, 'profiles.toml')
@@ -40,17 +40,20 @@ test('the profile is selected by the flag, or else by the environment', () => {
 
 test('--profile overrides environment variables, which override CHRONIK_PROFILE', async () => {
   assert.deepEqual(await readProfiles(world()), new Map())
-  writeFileSync(path, `${EXAMPLE}\n[test]\nbootstrap = ["a:1", "b:2"]\ncommand-config = "x"\n`)
-  assert.deepEqual(await variablesOf({ name: 'production', isFlag: true }, world()), {
+  writeFileSync(path, `${EXAMPLE_PROFILE}\n[test]\nbootstrap = ["a:1", "b:2"]\ncommand-config = "x"\n`)
+  assert.deepEqual(await profileEnvironmentVariables({ name: 'production', isFlag: true }, world()), {
     CHRONIK_BOOTSTRAP: '10.0.0.1:9092,10.0.0.2:9092',
     CHRONIK_CLUSTER_HTTP: '10.0.0.1:6092,10.0.0.2:6092',
     CHRONIK_HTTP_TOKEN_FILE: '/etc/chronik/http-token',
   })
   const set = world({ CHRONIK_BOOTSTRAP: 'c:3' })
   const others = { CHRONIK_COMMAND_CONFIG: 'x' }
-  assert.deepEqual(await variablesOf({ name: 'test', isFlag: false }, set), others)
-  assert.deepEqual(await variablesOf({ name: 'test', isFlag: true }, set), { ...others, CHRONIK_BOOTSTRAP: 'a:1,b:2' })
-  const missing = variablesOf({ name: 'tset', isFlag: true }, world())
+  assert.deepEqual(await profileEnvironmentVariables({ name: 'test', isFlag: false }, set), others)
+  assert.deepEqual(await profileEnvironmentVariables({ name: 'test', isFlag: true }, set), {
+    ...others,
+    CHRONIK_BOOTSTRAP: 'a:1,b:2',
+  })
+  const missing = profileEnvironmentVariables({ name: 'tset', isFlag: true }, world())
   await assert.rejects(missing, /--profile: there is no profile tset; did you mean test\?/)
 })
 

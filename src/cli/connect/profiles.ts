@@ -2,8 +2,8 @@
 // every command supports it.
 
 import type { Disk } from '../../env/disk.ts'
-import { usage } from '../../base/failure.ts'
-import { nearest } from '../../base/nearest.ts'
+import { usageError } from '../../base/failure.ts'
+import { nearestName } from '../../base/nearest.ts'
 import {
   BOOTSTRAP_ENVIRONMENT,
   COMMAND_CONFIG_ENVIRONMENT,
@@ -12,7 +12,7 @@ import {
 } from './access-variables.ts'
 import { absolutePath } from '../paths.ts'
 import { textOfFile } from '../text-encoding.ts'
-import { readBytes, tomlIn } from '../options/toml-file.ts'
+import { readBytes, parseTomlFile } from '../options/toml-file.ts'
 
 export const PROFILE_ENVIRONMENT = 'CHRONIK_PROFILE'
 export const PROFILES_ENVIRONMENT = 'CHRONIK_PROFILES'
@@ -25,7 +25,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   'command-config': COMMAND_CONFIG_ENVIRONMENT,
 }
 
-export interface ProfileWorld {
+export interface ProfileCliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   readonly disk: Disk
@@ -33,13 +33,13 @@ export interface ProfileWorld {
 
 export type Profiles = ReadonlyMap<string, Readonly<Record<string, string>>>
 
-export const EXAMPLE = `[production]
+export const EXAMPLE_PROFILE = `[production]
 bootstrap = "10.0.0.1:9092,10.0.0.2:9092"
 http = "10.0.0.1:6092,10.0.0.2:6092"    # for chronik cluster
 token-file = "/etc/chronik/http-token"`
 
 /** The profiles file: $CHRONIK_PROFILES, or chronik/profiles.toml in $XDG_CONFIG_HOME or ~/.config. */
-export function profilesPath({ environment, workingDirectory }: Omit<ProfileWorld, 'disk'>): string {
+export function profilesPath({ environment, workingDirectory }: Omit<ProfileCliContext, 'disk'>): string {
   const { HOME = '', XDG_CONFIG_HOME = '' } = environment
   const given = environment[PROFILES_ENVIRONMENT]
   const config = XDG_CONFIG_HOME === '' ? `${HOME}/.config` : XDG_CONFIG_HOME
@@ -47,10 +47,10 @@ export function profilesPath({ environment, workingDirectory }: Omit<ProfileWorl
 }
 
 /** Returns an empty map if the file does not exist. Throws a usage error if it is invalid. */
-export async function readProfiles(world: ProfileWorld): Promise<Profiles> {
+export async function readProfiles(world: ProfileCliContext): Promise<Profiles> {
   const path = profilesPath(world)
   if ((await world.disk.stat(path)) === undefined) return new Map()
-  const content = await tomlIn(path, textOfFile(await readBytes(path, world.disk), path))
+  const content = await parseTomlFile(path, textOfFile(await readBytes(path, world.disk), path))
   return new Map(
     Object.entries(content as Record<string, unknown>).map(([name, profile]) => [name, checked(path, name, profile)]),
   )
@@ -58,17 +58,17 @@ export async function readProfiles(world: ProfileWorld): Promise<Profiles> {
 
 function checked(path: string, name: string, profile: unknown): Readonly<Record<string, string>> {
   if (typeof profile !== 'object' || profile === null) {
-    throw usage(`${path}: ${name} is not a profile; a profile looks like this:\n${EXAMPLE}`)
+    throw usageError(`${path}: ${name} is not a profile; a profile looks like this:\n${EXAMPLE_PROFILE}`)
   }
   return Object.fromEntries(
     Object.entries(profile).map(([key, value]: [string, unknown]) => {
       const known = Object.keys(VARIABLES)
       if (!known.includes(key)) {
-        throw usage(`${path}: unknown key ${key} in profile ${name}; valid keys are ${known.join(', ')}`)
+        throw usageError(`${path}: unknown key ${key} in profile ${name}; valid keys are ${known.join(', ')}`)
       }
       const text = Array.isArray(value) ? value.join(',') : value
       if (typeof text === 'string') return [key, text]
-      throw usage(`${path}: ${key} in profile ${name} must be a quoted string`)
+      throw usageError(`${path}: ${key} in profile ${name} must be a quoted string`)
     }),
   )
 }
@@ -76,7 +76,7 @@ function checked(path: string, name: string, profile: unknown): Readonly<Record<
 /** Returns the profile name from the command line, or else from the environment, or undefined if neither has one. */
 export function profileNameOf(
   args: readonly string[],
-  environment: ProfileWorld['environment'],
+  environment: ProfileCliContext['environment'],
 ): { readonly name: string; readonly isFlag: boolean } | undefined {
   const end = args.indexOf('--')
   const own = end < 0 ? args : args.slice(0, end)
@@ -91,16 +91,16 @@ export function profileNameOf(
  * Returns the environment variables that a profile sets. A profile named on the command line overrides variables that are already
  * set, and those override a profile named in the environment.
  */
-export async function variablesOf(
+export async function profileEnvironmentVariables(
   { name, isFlag }: { readonly name: string; readonly isFlag: boolean },
-  world: ProfileWorld,
+  world: ProfileCliContext,
 ): Promise<Readonly<Record<string, string>>> {
   const profiles = await readProfiles(world)
   const profile = profiles.get(name)
   if (profile === undefined) {
-    const near = nearest(name, [...profiles.keys()])
+    const near = nearestName(name, [...profiles.keys()])
     const hint = near === undefined ? '"chronik profile" lists the profiles' : `did you mean ${near}?`
-    throw usage(`${isFlag ? '--profile' : PROFILE_ENVIRONMENT}: there is no profile ${name}; ${hint}`)
+    throw usageError(`${isFlag ? '--profile' : PROFILE_ENVIRONMENT}: there is no profile ${name}; ${hint}`)
   }
   return Object.fromEntries(
     Object.entries(profile)

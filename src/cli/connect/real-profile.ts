@@ -1,7 +1,7 @@
 // Applies a profile to this process's environment, which every command reads. Loaded only if a profile is named.
 
 import { NodeDisk } from '../../env/node/node-disk.ts'
-import { profileNameOf, variablesOf } from './profiles.ts'
+import { profileNameOf, profileEnvironmentVariables } from './profiles.ts'
 
 /** Throws `Failure` if the named profile does not exist. */
 export async function applyProfile(args: readonly string[]): Promise<void> {
@@ -13,5 +13,5 @@ export async function applyProfile(args: readonly string[]): Promise<void> {
   // `start` reads node settings from the environment, and `profile` lists all profiles, so neither applies one.
   if (named === undefined || ['start', 'dev', 'profile', 'help'].includes(args[0] ?? '')) return
   const world = { environment, workingDirectory: process.cwd(), disk: new NodeDisk() }
-  Object.assign(environment, await variablesOf(named, world))
+  Object.assign(environment, await profileEnvironmentVariables(named, world))
 }

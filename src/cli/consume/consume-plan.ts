@@ -5,24 +5,24 @@ import { describeTopics, listTopics } from '../../client/admin/topics.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
-import { offsetsOfLast } from '../../client/consumer/last-records.ts'
+import { offsetsOfLastRecords } from '../../client/consumer/last-records.ts'
 import { offsetsOfLastUncommitted } from '../../client/consumer/last-uncommitted.ts'
 import type { StartFrom, TopicPartition } from '../../client/partition-offsets.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
-import { wholeNumber } from '../../base/given-values.ts'
-import { type AccessOptions, timeMs, timeoutMsOf } from '../connect/cluster-access.ts'
-import type { AdminAccess } from '../connect/admin-client.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
+import { type KafkaConnectionOptions, parseTimeOptionMs, timeoutMsOf } from '../connect/cluster-access.ts'
+import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import type { ConsumeDecoding } from './decoding.ts'
 import { ConsumeFormats } from './formats.ts'
 import { WhereFilter, type WhereOptions } from './where.ts'
-import type { DataWorld } from '../data-world.ts'
-import { Failure, usage } from '../../base/failure.ts'
+import type { CliContext } from '../data-world.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { type FormatOptions, separatorOf } from '../format-options.ts'
-import { parseTemplate, render } from './record-template.ts'
+import { parseTemplate, renderRecordTemplate } from './record-template.ts'
 import { lineFromRecord, type PrintedRecord } from '../record-text.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 
-export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions, FormatOptions {
+export interface ConsumeOptions extends KafkaConnectionOptions, AdminConnectionOptions, WhereOptions, FormatOptions {
   readonly decode?: boolean
   readonly rawKeys?: boolean
   readonly regex?: boolean
@@ -44,7 +44,7 @@ export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions
 }
 
 /** A position that applies to every partition. `last` means that many records before the end. */
-export type Place = StartFrom | { readonly last: number }
+export type ConsumePosition = StartFrom | { readonly last: number }
 
 export interface SharePlan {
   readonly groupId: string
@@ -58,11 +58,11 @@ export interface SharePlan {
     | undefined
 }
 
-export interface Plan {
+export interface ConsumePlan {
   /** Topic names or, with `regex`, patterns that must match whole names. */
   readonly topics: readonly string[]
   readonly regex: boolean
-  readonly from: Place
+  readonly from: ConsumePosition
   readonly partitions: readonly number[] | undefined
   readonly max: number
   readonly untilEnd: boolean
@@ -77,25 +77,25 @@ export interface Plan {
   readonly timeoutMs: number
 }
 
-export function planOf(topics: readonly string[], given: ConsumeOptions, world: DataWorld): Plan {
+export function consumePlanOf(topics: readonly string[], given: ConsumeOptions, world: CliContext): ConsumePlan {
   const { group } = given
-  const partitions = given.partition?.map((text) => wholeNumber(text, '--partition'))
-  const from = placeOf(given.from ?? 'beginning', '--from', world)
+  const partitions = given.partition?.map((text) => parseWholeNumber(text, '--partition'))
+  const from = parseConsumePosition(given.from ?? 'beginning', '--from', world)
   if (group !== undefined && partitions !== undefined) {
-    throw usage('--partition cannot be used with --group, because the group assigns the partitions')
+    throw usageError('--partition cannot be used with --group, because the group assigns the partitions')
   }
   if (group !== undefined && typeof from === 'object') {
-    throw usage(
+    throw usageError(
       'with --group, --from must be beginning or end; it applies only to partitions that have no committed offset',
     )
   }
-  if (given.rawKeys === true && given.decode !== true) throw usage('--raw-keys needs --decode')
+  if (given.rawKeys === true && given.decode !== true) throw usageError('--raw-keys needs --decode')
   return {
     topics: [...new Set(topics)],
     regex: given.regex === true,
     from,
     partitions: partitions && [...new Set(partitions)],
-    max: given.max === undefined ? Infinity : wholeNumber(given.max, '--max', 1),
+    max: given.max === undefined ? Infinity : parseWholeNumber(given.max, '--max', 1),
     untilEnd: given.untilEnd === true,
     group,
     share: shareOf(given, world),
@@ -117,68 +117,75 @@ function hintedParts(given: ConsumeOptions): RecordPart[] {
   return [...(hasKeys ? (['key'] as const) : []), ...(hasValues ? (['value'] as const) : [])]
 }
 
-function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined {
+function shareOf(given: ConsumeOptions, world: CliContext): SharePlan | undefined {
   const { share: groupId, exec } = given
   if (groupId === undefined) {
-    if (exec !== undefined) throw usage('--exec needs --share')
+    if (exec !== undefined) throw usageError('--exec needs --share')
     return undefined
   }
-  if (groupId === '') throw usage('--share is empty')
-  if (given.group !== undefined) throw usage('give either --group or --share')
+  if (groupId === '') throw usageError('--share is empty')
+  if (given.group !== undefined) throw usageError('give either --group or --share')
   if (given.partition !== undefined) {
-    throw usage('--partition cannot be used with --share, because the group assigns the partitions')
+    throw usageError('--partition cannot be used with --share, because the group assigns the partitions')
   }
   if ((given.where ?? given.whereKey) !== undefined) {
-    throw usage('--where and --where-key cannot be used with --share, because skipped records would leave the queue')
+    throw usageError(
+      '--where and --where-key cannot be used with --share, because skipped records would leave the queue',
+    )
   }
-  const alter = (config: string): string => suggested(world, given, `group alter --config ${config}`, groupId)
+  const alter = (config: string): string => suggestedCommand(world, given, `group alter --config ${config}`, groupId)
   if (given.from !== undefined || given.fromBeginning === true) {
     const earliest = alter('share.auto.offset.reset=earliest')
-    throw usage(`where a share group starts is a config of the group; omit --from, and run ${earliest}`)
+    throw usageError(`where a share group starts is a config of the group; omit --from, and run ${earliest}`)
   }
   if (given.uncommitted === true || given.isolationLevel !== undefined) {
     const level = alter(`share.isolation.level=${given.isolationLevel ?? 'read_uncommitted'}`)
-    throw usage(`the isolation level of a share group is a config of the group; run ${level}`)
+    throw usageError(`the isolation level of a share group is a config of the group; run ${level}`)
   }
   if (exec === undefined) return { groupId, command: undefined }
   const [program = '', ...args] = exec
-  if (program === '') throw usage('--exec needs a program')
+  if (program === '') throw usageError('--exec needs a program')
   const isFormatted = (given.json ?? given.printKeys ?? given.keySeparator ?? given.format) !== undefined
   const input = isFormatted ? printerOf(given) : ({ value }: ConsumedRecord) => value ?? new Uint8Array(0)
   return { groupId, command: { program, args, input } }
 }
 
-function printerOf(given: ConsumeOptions): Plan['print'] {
+function printerOf(given: ConsumeOptions): ConsumePlan['print'] {
   const { json = false, printKeys = false, keySeparator, format } = given
   const withKeys = printKeys || keySeparator !== undefined
   if (json && withKeys) {
-    throw usage('--json already prints keys; omit --print-keys and --key-separator')
+    throw usageError('--json already prints keys; omit --print-keys and --key-separator')
   }
   if (format !== undefined) {
-    if (json || withKeys) throw usage('--format cannot be used with --json, --print-keys or --key-separator')
+    if (json || withKeys) throw usageError('--format cannot be used with --json, --print-keys or --key-separator')
     const template = parseTemplate(format)
-    return (record) => render(template, record)
+    return (record) => renderRecordTemplate(template, record)
   }
   const output = { json, keySeparator: withKeys ? (separatorOf(keySeparator) ?? '\t') : undefined }
   return (record) => lineFromRecord(record, output)
 }
 
 /** Parses a position: beginning, end, an offset, -N or a date. `option` is named in the error if `text` is invalid. */
-export function placeOf(text: string, option: string, world: DataWorld): Place {
+export function parseConsumePosition(text: string, option: string, world: CliContext): ConsumePosition {
   if (text === 'beginning' || text === 'end') return text
   // Accept Kafka's terms too.
   if (text === 'earliest' || text === 'latest') return text === 'latest' ? 'end' : 'beginning'
   const offset = /^(?:offset:)?(\d+)$/.exec(text)?.[1]
-  if (offset !== undefined) return { offset: wholeNumber(offset, option) }
-  if (/^-\d+$/.test(text)) return { last: wholeNumber(text.slice(1), option) }
+  if (offset !== undefined) return { offset: parseWholeNumber(offset, option) }
+  if (/^-\d+$/.test(text)) return { last: parseWholeNumber(text.slice(1), option) }
   const date = text.replace(/^timestamp:/, '')
   // Parse it as a date only if it resembles one, so that other text gets the general error below.
-  if (date !== text || /\d|day|^(now|tomorrow)\b/i.test(text)) return { timestampMs: timeMs(date, option, world) }
-  throw usage(`${option}: expected beginning, end, an offset or a date, but got ${text}`)
+  if (date !== text || /\d|day|^(now|tomorrow)\b/i.test(text))
+    return { timestampMs: parseTimeOptionMs(date, option, world) }
+  throw usageError(`${option}: expected beginning, end, an offset or a date, but got ${text}`)
 }
 
 /** `listCommand` is suggested if no topic matches. */
-export async function partitionsOf(cluster: Cluster, plan: Plan, listCommand: string): Promise<TopicPartition[]> {
+export async function partitionsToConsume(
+  cluster: Cluster,
+  plan: ConsumePlan,
+  listCommand: string,
+): Promise<TopicPartition[]> {
   const topics = plan.regex
     ? await matching(cluster, plan.topics, listCommand)
     : await describeTopics(cluster, plan.topics)
@@ -186,7 +193,7 @@ export async function partitionsOf(cluster: Cluster, plan: Plan, listCommand: st
     const wanted = plan.partitions ?? Array.from({ length }, (_, i) => i)
     for (const partition of wanted) {
       if (partition >= length) {
-        throw usage(`--partition: ${name} has only partitions 0 to ${length - 1}`)
+        throw usageError(`--partition: ${name} has only partitions 0 to ${length - 1}`)
       }
     }
     return wanted.map((partition) => ({ topic: name, partition }))
@@ -211,21 +218,21 @@ function patternOf(text: string): RegExp {
   try {
     return new RegExp(`^(?:${text})$`, 'u')
   } catch (error) {
-    throw usage(`--regex: ${messageOfError(error)}`)
+    throw usageError(`--regex: ${messageOfError(error)}`)
   }
 }
 
 /** Resolves each partition's start position. If `isolation` is omitted, `last` counts open transactions but not aborted ones. */
-export async function startsOf(
+export async function resolveStartPositions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  from: Place,
+  from: ConsumePosition,
   isolation?: Isolation,
 ): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
   if (typeof from !== 'object' || !('last' in from)) return partitions.map((at) => ({ ...at, from }))
   const offsets =
     isolation === 'read_uncommitted'
       ? await offsetsOfLastUncommitted(cluster, partitions, from.last)
-      : await offsetsOfLast(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
+      : await offsetsOfLastRecords(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
   return partitions.map((at, i) => ({ ...at, from: { offset: offsets[i]! } }))
 }

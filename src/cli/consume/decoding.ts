@@ -5,7 +5,7 @@ import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { type DecodedParts, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { ConsumeOptions } from './consume-plan.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { RecordSchemas } from '../schema/record-schemas.ts'
 
@@ -13,14 +13,14 @@ const WARNINGS_MAX = 10
 const DISTINCT_WARNINGS_MAX = 1000
 
 export class ConsumeDecoding {
-  readonly #world: DataWorld
+  readonly #world: CliContext
   readonly #schemas: RecordSchemas
   readonly #parts: readonly RecordPart[]
   readonly #decoder: RecordDecoder
   readonly #warned = new Set<string>()
   #failed = 0
 
-  private constructor(world: DataWorld, schemas: RecordSchemas, parts: readonly RecordPart[]) {
+  private constructor(world: CliContext, schemas: RecordSchemas, parts: readonly RecordPart[]) {
     this.#world = world
     this.#schemas = schemas
     this.#parts = parts
@@ -32,7 +32,7 @@ export class ConsumeDecoding {
     })
   }
 
-  static async open(world: DataWorld, given: ConsumeOptions): Promise<ConsumeDecoding> {
+  static async open(world: CliContext, given: ConsumeOptions): Promise<ConsumeDecoding> {
     const parts: RecordPart[] = []
     if (given.rawKeys !== true && given.keyFormat === undefined) parts.push('key')
     if (given.valueFormat === undefined) parts.push('value')

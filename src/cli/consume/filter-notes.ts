@@ -1,17 +1,17 @@
 // Prints the warnings about records that `--where` could not test: at the end, and once earlier when following a topic indefinitely.
 
-import type { Plan } from './consume-plan.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { ConsumePlan } from './consume-plan.ts'
+import type { CliContext } from '../data-world.ts'
 
 const FIRST_NOTE_MS = 2000
 
-export class FilterNotes {
-  readonly #world: DataWorld
-  readonly #plan: Plan
+export class WhereFilterWarnings {
+  readonly #world: CliContext
+  readonly #plan: ConsumePlan
   #dueMs: number
   #said: readonly string[] = []
 
-  constructor(world: DataWorld, plan: Plan) {
+  constructor(world: CliContext, plan: ConsumePlan) {
     this.#world = world
     this.#plan = plan
     this.#dueMs = world.env.clock.monotonicMs() + FIRST_NOTE_MS

@@ -3,10 +3,10 @@
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
 import { formatsOfSize } from '../../base/primitive-formats.ts'
-import { isFramed, type RecordPart } from '../../schemas/records/decoder.ts'
-import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
+import { hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
+import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import type { PrintedRecord } from '../record-text.ts'
 
 const WARNINGS_MAX = 10
@@ -14,14 +14,14 @@ const WARNINGS_MAX = 10
 const HINTED_RECORDS = 10
 
 export class ConsumeFormats {
-  readonly #world: Pick<DataWorld, 'say'>
-  readonly #formats: PartFormats
+  readonly #world: Pick<CliContext, 'say'>
+  readonly #formats: KeyValueFormats
   /** The printed parts for which a hint may still be given. */
   readonly #unhinted: Set<RecordPart>
   #printed = 0
   #failed = 0
 
-  constructor(world: Pick<DataWorld, 'say'>, formats: PartFormats, hinted: readonly RecordPart[]) {
+  constructor(world: Pick<CliContext, 'say'>, formats: KeyValueFormats, hinted: readonly RecordPart[]) {
     this.#world = world
     this.#formats = formats
     this.#unhinted = new Set(hinted.filter((part) => formats[part] === undefined))
@@ -30,7 +30,7 @@ export class ConsumeFormats {
   /** Replaces the key and value with their text if they have a format. Bytes that do not match the format stay unchanged. */
   decode(record: PrintedRecord): PrintedRecord {
     if ((this.#formats.key ?? this.#formats.value) === undefined) return record
-    const primitives = primitivesOf(record, this.#formats)
+    const primitives = decodePrimitiveKeyAndValue(record, this.#formats)
     const bytesOf = (part: RecordPart): Uint8Array | null => {
       const text = primitives[part]?.text
       return text === undefined ? record[part] : Buffer.from(text)
@@ -64,7 +64,7 @@ export class ConsumeFormats {
       if (bytes === null || record.decoded?.[part] !== undefined) continue
       if (plainTextOf(bytes) !== undefined) continue
       const options = [
-        ...(isFramed(record, part) ? ['--decode'] : []),
+        ...(hasSchemaIdFraming(record, part) ? ['--decode'] : []),
         ...formatsOfSize(bytes.length).map((format) => `--${part}-format ${format}`),
       ]
       if (options.length === 0) continue

@@ -2,25 +2,25 @@
 // such a transaction behind for up to its timeout, so `chronik consume --group` says why it prints nothing.
 
 import { Failure } from '../../base/failure.ts'
-import { visibleText } from '../../base/visible-text.ts'
-import type { Plan } from './consume-plan.ts'
-import type { DataWorld } from '../data-world.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import type { ConsumePlan } from './consume-plan.ts'
+import type { CliContext } from '../data-world.ts'
 
 /** Shorter waits are not reported, because a live application's transaction ends within this time. */
 const SILENT_MS = 1000
 
 export class PendingOffsetsWait {
-  readonly #world: DataWorld
-  readonly #plan: Plan
+  readonly #world: CliContext
+  readonly #plan: ConsumePlan
   readonly #cause: string
   #sinceMs: number | undefined
   #hasSaid = false
 
   /** `listCommand` lists the cluster's open transactions. */
-  constructor(world: DataWorld, plan: Plan, groupId: string, listCommand: string) {
+  constructor(world: CliContext, plan: ConsumePlan, groupId: string, listCommand: string) {
     this.#world = world
     this.#plan = plan
-    this.#cause = `an open transaction that commits offsets of group ${visibleText(groupId)} (${listCommand} shows it)`
+    this.#cause = `an open transaction that commits offsets of group ${escapeControlCharacters(groupId)} (${listCommand} shows it)`
   }
 
   /** To be called after each poll. With --until-end, throws Failure once the wait has lasted for --timeout. */

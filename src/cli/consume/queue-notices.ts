@@ -3,13 +3,13 @@
 import { describeConfig } from '../../client/admin/configs.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findShareOffsets, type SharePartitionProgress } from '../../client/share/admin-share-offsets.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 
 export interface QueueNoticeOptions {
-  readonly world: Pick<DataWorld, 'say'>
+  readonly world: Pick<CliContext, 'say'>
   readonly cluster: Cluster
   readonly groupId: string
   readonly partitions: readonly TopicPartition[]
@@ -53,8 +53,8 @@ export class QueueNotices {
     const { world, groupId, partitions, startEarliest } = this.#options
     const topics = this.#newTopics
     if (topics.length === 0) return
-    const started = new Set((await this.#offsets())?.filter(hasStarted).map(keyOf))
-    if (!partitions.every((one) => started.has(keyOf(one)))) return
+    const started = new Set((await this.#offsets())?.filter(hasStarted).map(clientPartitionKey))
+    if (!partitions.every((one) => started.has(clientPartitionKey(one)))) return
     this.#newTopics = []
     const names = topics.length <= 3 ? topics.join(', ') : plural(topics.length, 'topic')
     world.say(
@@ -64,7 +64,7 @@ export class QueueNotices {
   }
 
   /** Warns of dead letters that cannot be written, once per reason. */
-  reportDeadLetters(offsets: readonly QueueProgress[]): void {
+  reportDeadLetters(offsets: readonly SharePartitionProgress[]): void {
     for (const { deadLetterError: reason } of offsets) {
       if (reason === null || this.#reportedReasons.has(reason)) continue
       this.#reportedReasons.add(reason)
@@ -73,7 +73,7 @@ export class QueueNotices {
   }
 
   /** Undefined if the request fails; the worker's own requests report why. */
-  async #offsets(): Promise<QueueProgress[] | undefined> {
+  async #offsets(): Promise<SharePartitionProgress[] | undefined> {
     try {
       return await findShareOffsets(this.#options.cluster, this.#options.groupId)
     } catch (error) {
@@ -83,6 +83,6 @@ export class QueueNotices {
   }
 }
 
-function hasStarted({ startOffset }: QueueProgress): boolean {
+function hasStarted({ startOffset }: SharePartitionProgress): boolean {
   return startOffset !== null
 }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asOffset } from '../../base/brand.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
-import { parseTemplate, render } from './record-template.ts'
+import { parseTemplate, renderRecordTemplate } from './record-template.ts'
 
 const record: ConsumedRecord = {
   topic: 'orders',
@@ -19,7 +19,8 @@ const record: ConsumedRecord = {
     { key: Buffer.from('b'), value: null },
   ],
 }
-const print = (format: string): string => Buffer.from(render(parseTemplate(format), record)).toString('latin1')
+const print = (format: string): string =>
+  Buffer.from(renderRecordTemplate(parseTemplate(format), record)).toString('latin1')
 
 test('every part of a record has a placeholder', () => {
   assert.equal(print('%t %p %o %T [%k] %K %V %h'), 'orders 3 17 1769860800000 [] -1 2 a=1,b=NULL')
@@ -35,7 +36,7 @@ test('literal text is printed unchanged', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const escaped = text.replaceAll('\\', '\\\\').replaceAll('%', '%%')
-      assert.equal(Buffer.from(render(parseTemplate(escaped), record)).toString(), text)
+      assert.equal(Buffer.from(renderRecordTemplate(parseTemplate(escaped), record)).toString(), text)
     }),
   )
 })

@@ -2,7 +2,7 @@
 
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import { jsonFromRecord } from '../record-text.ts'
 
 /** A parsed template. Each element is literal bytes or a function that extracts bytes from a record. */
@@ -46,7 +46,7 @@ function textOf(bytes: Uint8Array): string {
 /** Parses a --format template. Throws a usage error if it is invalid. */
 export function parseTemplate(text: string): RecordTemplate {
   if (/^(jsonl?|csv|avro|protobuf|text|raw|hex|base64)$/i.test(text)) {
-    throw usage(
+    throw usageError(
       `--format takes a template such as '%k %v\\n', not the name of a format; see --json, --decode and --value-format`,
     )
   }
@@ -54,7 +54,7 @@ export function parseTemplate(text: string): RecordTemplate {
     if (letter !== undefined) {
       const part = PARTS[letter]
       if (part !== undefined) return (record) => Buffer.from(part(record) ?? NO_BYTES)
-      throw usage(
+      throw usageError(
         `--format: unknown placeholder ${found}; use %v value, %k key, %t topic, %p partition, %o offset, %T milliseconds, ` +
           '%d date, %h headers, %V and %K lengths, %j JSON, %%',
       )
@@ -63,10 +63,10 @@ export function parseTemplate(text: string): RecordTemplate {
     if (escape.length === 3) return Buffer.from(escape.slice(1), 'hex')
     const character = ESCAPES[escape]
     if (character !== undefined) return Buffer.from(character)
-    throw usage(`--format: unknown escape ${found}; use \\n, \\r, \\t, \\0, \\xff, \\\\`)
+    throw usageError(`--format: unknown escape ${found}; use \\n, \\r, \\t, \\0, \\xff, \\\\`)
   })
 }
 
-export function render(template: RecordTemplate, record: ConsumedRecord): Uint8Array {
+export function renderRecordTemplate(template: RecordTemplate, record: ConsumedRecord): Uint8Array {
   return Buffer.concat(template.map((part) => (typeof part === 'function' ? part(record) : part)))
 }

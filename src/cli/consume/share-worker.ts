@@ -1,18 +1,18 @@
 // `chronik consume --share`: a worker of a queue. It accepts a record only after printing it, or after a command has processed it.
 
 import { Failure } from '../../base/failure.ts'
-import { visibleText } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { ShareConsumer, type SharedRecord } from '../../client/share/share-consumer.ts'
 import type { ChildExit } from '../../env/node/child-process.ts'
 import type { RunningJob } from '../../env/node/run-job.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { Plan, SharePlan } from './consume-plan.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { ConsumePlan, SharePlan } from './consume-plan.ts'
+import type { CliContext } from '../data-world.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { type QueueNoticeOptions, QueueNotices } from './queue-notices.ts'
 
@@ -26,9 +26,9 @@ const PAST = { accept: 'accepted', release: 'released', reject: 'rejected' } as 
 type Verdict = keyof typeof PAST
 
 export interface ShareWorkerOptions {
-  readonly world: DataWorld
+  readonly world: CliContext
   readonly cluster: Cluster
-  readonly plan: Plan
+  readonly plan: ConsumePlan
   readonly share: SharePlan
   readonly partitions: readonly TopicPartition[]
   readonly startEarliest: QueueNoticeOptions['startEarliest']
@@ -145,7 +145,7 @@ export class ShareWorker {
         RECORD_OFFSET: `${record.offset}`,
         RECORD_TIMESTAMP: `${record.timestampMs}`,
         RECORD_DELIVERY_COUNT: `${record.deliveryCount}`,
-        ...(error === undefined ? {} : { RECORD_DECODE_ERROR: visibleText(error) }),
+        ...(error === undefined ? {} : { RECORD_DECODE_ERROR: escapeControlCharacters(error) }),
       },
     })
     const exit = await this.#job.exit
@@ -179,8 +179,8 @@ export class ShareWorker {
     const { cluster, share, partitions } = this.#options
     const offsets = await findShareOffsets(cluster, share.groupId)
     this.#notices.reportDeadLetters(offsets)
-    const lags = new Map(offsets.map((one) => [keyOf(one), one.lag]))
-    return partitions.every((partition) => lags.get(keyOf(partition)) === 0)
+    const lags = new Map(offsets.map((one) => [clientPartitionKey(one), one.lag]))
+    return partitions.every((partition) => lags.get(clientPartitionKey(partition)) === 0)
   }
 
   /** The first signal lets the current record finish; a second one gives up. */

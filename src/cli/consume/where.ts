@@ -3,8 +3,8 @@
 import { parseCondition } from '../../admin/api/field-condition.ts'
 import { FieldFilter } from '../../admin/api/field-filter.ts'
 import { ApiError } from '../../admin/errors.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { visibleText } from '../../base/visible-text.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { PrintedRecord } from '../record-text.ts'
@@ -53,7 +53,7 @@ export class WhereFilter {
 
   /** One line for each condition that could not test some records. Unless `quiet`, also for one that matched nothing. */
   notes(quiet: boolean): string[] {
-    return this.#conditions.flatMap((condition) => noteOf(condition, quiet) ?? []).map(visibleText)
+    return this.#conditions.flatMap((condition) => noteOf(condition, quiet) ?? []).map(escapeControlCharacters)
   }
 
   /** Whether a possibly matching record was skipped only because it was not decoded. */
@@ -80,7 +80,7 @@ function conditionOf(text: string, part: RecordPart): Condition {
     const filter = new FieldFilter(parseCondition(text, OPTIONS[part]), part)
     return { part, text, filter, undecodable: 0 }
   } catch (error) {
-    throw error instanceof ApiError ? usage(error.message) : error
+    throw error instanceof ApiError ? usageError(error.message) : error
   }
 }
 

@@ -14,7 +14,7 @@ const HOST = '127.0.0.1'
 /** Longer than the supervisor waits for a node to exit. */
 const TIMEOUT_MS = 20_000
 
-export interface ControlNote {
+export interface SupervisorEndpoint {
   readonly pid: number
   readonly port: number
   readonly token: string
@@ -84,9 +84,9 @@ function json(status: number, answer: Answer): HttpResponse {
 }
 
 /** Returns undefined if no supervisor responds at the recorded port. Throws `Failure` if the supervisor rejects the request. */
-export async function askSupervisor(
+export async function callSupervisor(
   callHttp: CallHttp,
-  { port, token }: ControlNote,
+  { port, token }: SupervisorEndpoint,
   request: ControlRequest,
 ): Promise<Answer | undefined> {
   try {

@@ -2,21 +2,21 @@
 
 import { REGISTRY_PATH } from '../../admin/api-path.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { pasteLines } from '../start/banner.ts'
+import { quickstartLines } from '../start/banner.ts'
 import { QUICKSTART_TOPIC } from '../start/quickstart.ts'
-import { ADMIN, FIRST_USER_FILE } from '../secure/node-config.ts'
-import { shownPath } from '../paths.ts'
+import { ADMIN_USER, FIRST_USER_FILE } from '../secure/node-config.ts'
+import { displayPath } from '../paths.ts'
 import { shellWord } from '../terminal/shell-words.ts'
 import { VERSION } from '../../base/version.ts'
 import type { DevCluster } from './dev-cluster.ts'
-import type { DevWorld } from './dev-world.ts'
+import type { DevCliContext } from './dev-world.ts'
 import { bootstrapOf } from './layout.ts'
 
-export const DEFAULT_DIRECTORY = 'chronik-dev'
+export const DEFAULT_DEV_DIRECTORY = 'chronik-dev'
 /** The directories searched for a running cluster. `npm start` uses the second. */
-export const USUAL_DIRECTORIES: readonly string[] = [DEFAULT_DIRECTORY, 'data']
+export const DEV_SEARCH_DIRECTORIES: readonly string[] = [DEFAULT_DEV_DIRECTORY, 'data']
 
-export interface DevFacts {
+export interface DevBannerInfo {
   readonly directory: { readonly path: string }
   /** Whether the directory holds data from an earlier run. */
   readonly kept: boolean
@@ -25,21 +25,21 @@ export interface DevFacts {
 }
 
 export function devBanner(
-  world: Pick<DevWorld, 'selfText' | 'workingDirectory'>,
+  world: Pick<DevCliContext, 'selfText' | 'workingDirectory'>,
   cluster: DevCluster,
-  about: DevFacts,
+  about: DevBannerInfo,
 ): string {
   const nodes = cluster.nodes.map(({ layout }) => layout)
   const bootstrap = bootstrapOf(nodes)
-  const shown = shownPath(about.directory.path, world)
-  const where = USUAL_DIRECTORIES.includes(shown) ? '' : ` --data-dir ${shellWord(shown)}`
+  const shown = displayPath(about.directory.path, world)
+  const where = DEV_SEARCH_DIRECTORIES.includes(shown) ? '' : ` --data-dir ${shellWord(shown)}`
   const what = nodes.length === 1 ? 'one node' : `a cluster of ${nodes.length} nodes`
   const http = nodes.map((node) => hostPort(node.http)).join(',')
   const consoles = nodes.map((node) => `http://${hostPort(node.http)}`).join(' ')
   const registries = nodes.map((node) => `http://${hostPort(node.http)}${REGISTRY_PATH}`).join(',')
   const self = world.selfText
   const isDefault = nodes[0]?.http.port === 6092
-  const admin = about.secure && `${shownPath(about.secure, world)}/${ADMIN}.properties`
+  const admin = about.secure && `${displayPath(about.secure, world)}/${ADMIN_USER}.properties`
   const plainAccess = isDefault ? '' : ` --http ${http}`
   const access = admin === undefined ? plainAccess : ` --command-config ${shellWord(admin)}`
   const commands = [
@@ -64,8 +64,8 @@ export function devBanner(
     ...commands.map(([command = '', why = '']) => `  ${command.padEnd(width)}  # ${why}`),
     '',
     ...(about.secure === undefined
-      ? pasteLines(bootstrap)
-      : securedLines(self, shownPath(about.secure, world), bootstrap)),
+      ? quickstartLines(bootstrap)
+      : securedLines(self, displayPath(about.secure, world), bootstrap)),
   ].join('\n')
 }
 
@@ -75,10 +75,10 @@ function securedLines(self: string, directory: string, bootstrap: string): strin
   return [
     'TLS, SASL authentication and ACLs are enabled. Lines to paste into another terminal:',
     '',
-    `# The console accepts the same users; the password of ${ADMIN} is in ${directory}/node-1/${FIRST_USER_FILE}`,
+    `# The console accepts the same users; the password of ${ADMIN_USER} is in ${directory}/node-1/${FIRST_USER_FILE}`,
     '',
     '# As the administrator: create a topic, and a user with ACLs for it',
-    `export CHRONIK_COMMAND_CONFIG=${directory}/${ADMIN}.properties`,
+    `export CHRONIK_COMMAND_CONFIG=${directory}/${ADMIN_USER}.properties`,
     `${self} topic create ${topic}`,
     `${self} user add alice --allow read,write --topic ${topic} --group alice --client-files ${shellWord(directory)}`,
     '',

@@ -3,11 +3,11 @@
 import type { NetAddress } from '../../env/network.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { DevNode, type DevNodeOptions, type DevNodeStatus, type DevNodeWorld } from './dev-node.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { DevNode, type DevNodeOptions, type DevNodeStatus, type DevNodeContext } from './dev-node.ts'
 import type { NodeLayout } from './layout.ts'
 
-export interface DevClusterWorld extends DevNodeWorld {
+export interface DevClusterContext extends DevNodeContext {
   readonly callHttp: (address: NetAddress, call: HttpCall) => Promise<HttpAnswer>
 }
 
@@ -39,11 +39,11 @@ export class DevCluster {
   readonly nodes: readonly DevNode[]
   /** Resolves with the error if a node exits with a usage error. */
   readonly refused: Promise<Failure>
-  readonly #world: DevClusterWorld
+  readonly #world: DevClusterContext
 
-  constructor(world: DevClusterWorld, { nodes, command, restart }: DevClusterOptions) {
+  constructor(world: DevClusterContext, { nodes, command, restart }: DevClusterOptions) {
     const refused = Promise.withResolvers<Failure>()
-    const onRefused = (words: string): void => refused.resolve(usage(words.replace(/^chronik: /, '')))
+    const onRefused = (words: string): void => refused.resolve(usageError(words.replace(/^chronik: /, '')))
     this.#world = world
     this.refused = refused.promise
     this.nodes = nodes.map((layout) => new DevNode(world, { layout, command: command(layout), restart, onRefused }))
@@ -94,7 +94,7 @@ export class DevCluster {
     if (node !== undefined) return node
     const known = this.nodes.map(({ layout }) => layout.nodeId).join(', ')
     const are = this.nodes.length === 1 ? 'the only one is' : 'there are'
-    throw usage(`there is no node ${nodeId}; ${are} ${known}`)
+    throw usageError(`there is no node ${nodeId}; ${are} ${known}`)
   }
 
   /** Stops every node with SIGTERM, then with SIGKILL after `KILL_AFTER_MS`. */

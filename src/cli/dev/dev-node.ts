@@ -12,7 +12,7 @@ import { Failure } from '../../base/failure.ts'
 import { backoffMs, raceTimeout } from '../../env/retry.ts'
 import type { NodeLayout } from './layout.ts'
 
-export interface DevNodeWorld {
+export interface DevNodeContext {
   readonly clock: Clock
   readonly timers: Timers
   readonly startChild: (spec: ChildSpec) => Child
@@ -46,13 +46,13 @@ export interface DevNodeStatus {
 
 const RESTART_BACKOFF = { firstMs: 1000, maxMs: 10_000 }
 /** A node that ran at least this long before crashing has its restart backoff reset. */
-const LIVED_MS = 10_000
+const BACKOFF_RESET_MS = 10_000
 /** How long `stop` and `kill` wait for the process to exit before they fail. */
 const STOP_MS_MAX = 5000
-const LAST_WORDS_MAX = 8
+const STDERR_LINES_MAX = 8
 
 /** One run of the node's process, with a promise that resolves when it exits. */
-interface Life {
+interface NodeRun {
   readonly child: Child
   readonly startedMs: number
   readonly words: string[]
@@ -64,9 +64,9 @@ interface Life {
 
 export class DevNode {
   readonly layout: NodeLayout
-  readonly #world: DevNodeWorld
+  readonly #world: DevNodeContext
   readonly #options: DevNodeOptions
-  #life: Life | undefined
+  #run: NodeRun | undefined
   #waiting: Timer | undefined
   #down: 'killed' | 'stopped' | 'ended' = 'stopped'
   #ended: string | null = null
@@ -76,7 +76,7 @@ export class DevNode {
   /** True once the supervisor is shutting down, so that a restart in progress does not bring the node back. */
   #retired = false
 
-  constructor(world: DevNodeWorld, options: DevNodeOptions) {
+  constructor(world: DevNodeContext, options: DevNodeOptions) {
     this.layout = options.layout
     this.#world = world
     this.#options = options
@@ -86,24 +86,24 @@ export class DevNode {
   get status(): DevNodeStatus {
     return {
       nodeId: this.layout.nodeId,
-      pid: this.#life?.child.pid ?? null,
+      pid: this.#run?.child.pid ?? null,
       state: this.#state,
       sinceMs: this.#sinceMs,
-      ended: this.#life === undefined ? this.#ended : null,
+      ended: this.#run === undefined ? this.#ended : null,
       restarts: this.#restarts,
     }
   }
 
   get #state(): DevNodeState {
     if (this.#waiting !== undefined) return 'waiting'
-    if (this.#life === undefined) return this.#down
-    if (this.#life.ending !== undefined) return 'stopping'
-    return this.#life.paused ? 'paused' : 'up'
+    if (this.#run === undefined) return this.#down
+    if (this.#run.ending !== undefined) return 'stopping'
+    return this.#run.paused ? 'paused' : 'up'
   }
 
   start(): void {
     this.#cancelWaiting()
-    if (this.#life !== undefined || this.#retired) return
+    if (this.#run !== undefined || this.#retired) return
     const { clock, startChild } = this.#world
     const words: string[] = []
     const gone = Promise.withResolvers<void>()
@@ -113,14 +113,14 @@ export class DevNode {
         this.#world.log(this.layout, line)
         if (from === 'out') return
         words.push(line)
-        if (words.length > LAST_WORDS_MAX) words.shift()
+        if (words.length > STDERR_LINES_MAX) words.shift()
         if (isError(line)) this.#say(line)
       },
       onExit: (how) => this.#onExit(life, how),
     })
     const startedMs = clock.monotonicMs()
-    const life: Life = { child, startedMs, words, gone, ending: undefined, paused: false }
-    this.#life = life
+    const life: NodeRun = { child, startedMs, words, gone, ending: undefined, paused: false }
+    this.#run = life
     if (child.pid !== undefined) this.#world.log(this.layout, `--- started, pid ${child.pid}`)
     this.#changed()
   }
@@ -155,7 +155,7 @@ export class DevNode {
 
   /** Stops the node if it is running, resets its restart backoff, and starts it. */
   async restart(): Promise<void> {
-    if (this.#life !== undefined) await this.stop()
+    if (this.#run !== undefined) await this.stop()
     this.#deaths = 0
     this.#restarts++
     this.start()
@@ -165,7 +165,7 @@ export class DevNode {
   async retire(): Promise<void> {
     this.#retired = true
     this.#cancelWaiting()
-    const life = this.#life
+    const life = this.#run
     if (life === undefined) return
     life.ending ??= 'stopped'
     life.child.signal('SIGTERM')
@@ -174,11 +174,11 @@ export class DevNode {
   }
 
   killNow(): void {
-    this.#life?.child.signal('SIGKILL')
+    this.#run?.child.signal('SIGKILL')
   }
 
-  #running(): Life {
-    const life = this.#life
+  #running(): NodeRun {
+    const life = this.#run
     if (life !== undefined && life.ending === undefined) return life
     throw this.#notRunning()
   }
@@ -190,8 +190,8 @@ export class DevNode {
     )
   }
 
-  async #end(why: 'killed' | 'stopped', act: (life: Life) => void): Promise<void> {
-    const life = this.#life
+  async #end(why: 'killed' | 'stopped', act: (life: NodeRun) => void): Promise<void> {
+    const life = this.#run
     if (life === undefined) {
       if (this.#waiting === undefined) throw this.#notRunning()
       this.#cancelWaiting()
@@ -208,13 +208,13 @@ export class DevNode {
     )
   }
 
-  #wake(life: Life): void {
+  #wake(life: NodeRun): void {
     if (life.paused) life.child.resume()
     life.paused = false
   }
 
-  #onExit(life: Life, how: ChildExit): void {
-    this.#life = undefined
+  #onExit(life: NodeRun, how: ChildExit): void {
+    this.#run = undefined
     this.#ended = exitText(how)
     this.#world.log(this.layout, `--- ${this.#ended}`)
     if (life.ending === undefined) this.#onDeath(life, how)
@@ -223,12 +223,12 @@ export class DevNode {
     life.gone.resolve()
   }
 
-  #onDeath(life: Life, how: ChildExit): void {
+  #onDeath(life: NodeRun, how: ChildExit): void {
     this.#down = 'ended'
     const { clock, timers } = this.#world
     const words = life.words.filter((line) => !isError(line)).slice(-3)
     if (how.code === 2) return this.#options.onRefused(life.words.join('\n'))
-    if (clock.monotonicMs() - life.startedMs >= LIVED_MS) this.#deaths = 0
+    if (clock.monotonicMs() - life.startedMs >= BACKOFF_RESET_MS) this.#deaths = 0
     const delayMs = backoffMs(RESTART_BACKOFF, ++this.#deaths)
     const next = this.#options.restart ? `; starting it again in ${delayMs / 1000} s` : ''
     for (const line of how.code === 0 ? [] : words) this.#say(line)

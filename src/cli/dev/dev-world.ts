@@ -5,10 +5,10 @@ import type { Http } from '../../env/http.ts'
 import type { ChildSpec } from '../../env/node/child-process.ts'
 import type { CallHttp } from '../connect/admin-client.ts'
 import type { ExitNow, Signals } from '../start/stopping.ts'
-import type { DevNodeWorld } from './dev-node.ts'
+import type { DevNodeContext } from './dev-node.ts'
 import type { PrivateFiles } from './directory.ts'
 
-export interface DevWorld {
+export interface DevCliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   readonly pid: number
@@ -17,7 +17,7 @@ export interface DevWorld {
   readonly self: Pick<ChildSpec, 'program' | 'args'>
   /** The command line with which the user runs this program from the working directory. */
   readonly selfText: string
-  readonly startChild: DevNodeWorld['startChild']
+  readonly startChild: DevNodeContext['startChild']
   readonly callHttp: CallHttp
   readonly http: Http
   readonly files: PrivateFiles

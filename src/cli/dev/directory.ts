@@ -3,22 +3,22 @@
 
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { shellWord } from '../terminal/shell-words.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { isOfNode, LOCK_FILE, type ResetWorld, resetParts } from '../start/reset.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { isNodeDataEntry, LOCK_FILE, type ResetPrompt, resetDirectories } from '../start/reset.ts'
 import { SECURE_DIRECTORY } from './secured.ts'
-import type { ControlNote } from './control.ts'
+import type { SupervisorEndpoint } from './control.ts'
 
 const NOTE_FILE = 'dev.json'
 const NODE_DIRECTORY = /^node-\d+$/
 const OURS = /^(node-\d+|node-\d+\.log(\.1)?|dev\.json(\.tmp)?|lock|secure)$/
 /** Top-level entries of a standalone node's data directory, which a development cluster's directory never has. */
-const OF_ONE_NODE = /^(chronik\.json|checkpoint|journal|logs)$/
+const STANDALONE_NODE_ENTRY = /^(chronik\.json|checkpoint|journal|logs)$/
 
-export interface DevNote {
+export interface DevStateFile {
   /** The node count, which cannot change because the voters are fixed when the cluster is formed. */
   readonly nodes: number
   /** How to reach the supervisor. Absent if no supervisor is running, but stale if it was killed. */
-  readonly control?: ControlNote
+  readonly control?: SupervisorEndpoint
 }
 
 export interface PrivateFiles {
@@ -42,7 +42,7 @@ export class DevDirectory {
   }
 
   /** Reads `dev.json`. Returns undefined if it does not exist. */
-  async readNote(): Promise<DevNote | undefined> {
+  async readNote(): Promise<DevStateFile | undefined> {
     const text = await this.#files.read(`${this.path}/${NOTE_FILE}`)
     if (text === undefined) return undefined
     const note = parseNote(text)
@@ -53,7 +53,7 @@ export class DevDirectory {
     )
   }
 
-  writeNote(note: DevNote): Promise<void> {
+  writeNote(note: DevStateFile): Promise<void> {
     const text = `${JSON.stringify({ version: 1, ...note }, null, 2)}\n`
     return this.#files.write(`${this.path}/${NOTE_FILE}`, text)
   }
@@ -64,13 +64,13 @@ export class DevDirectory {
    */
   async nodeCount(asked: number | undefined, otherwise: number): Promise<number> {
     const names = await this.#names()
-    if (names.some((name) => OF_ONE_NODE.test(name))) throw this.#holdsOneNode()
+    if (names.some((name) => STANDALONE_NODE_ENTRY.test(name))) throw this.#holdsOneNode()
     const highest = highestOf(names)
     // A `dev.json` without node data is ignored, because that cluster never formed.
     const held = highest === undefined ? undefined : ((await this.readNote())?.nodes ?? highest)
     if (held === undefined || held === asked) return asked ?? otherwise
     if (asked === undefined) return held
-    throw usage(
+    throw usageError(
       `${this.path} holds a cluster of ${held}, and that number cannot change; omit --nodes, start over with --reset, ` +
         'or give another directory with --data-dir',
     )
@@ -109,14 +109,14 @@ export class DevDirectory {
   }
 
   /** Deletes the cluster's data, or a standalone node's, after asking for confirmation. */
-  async reset(world: ResetWorld): Promise<void> {
+  async reset(world: ResetPrompt): Promise<void> {
     const names = await this.#names()
     const nodes = names.filter((name) => NODE_DIRECTORY.test(name))
     const parts = [
-      { path: this.path, isOurs: (name: string) => OURS.test(name) || isOfNode(name) },
-      ...nodes.map((name) => ({ path: `${this.path}/${name}`, isOurs: isOfNode })),
+      { path: this.path, isOurs: (name: string) => OURS.test(name) || isNodeDataEntry(name) },
+      ...nodes.map((name) => ({ path: `${this.path}/${name}`, isOurs: isNodeDataEntry })),
     ]
-    await resetParts(this.path, parts, this.#disk, world)
+    await resetDirectories(this.path, parts, this.#disk, world)
   }
 
   async #names(): Promise<string[]> {
@@ -132,7 +132,7 @@ function highestOf(names: readonly string[]): number | undefined {
   return ids.length === 0 ? undefined : Math.max(...ids)
 }
 
-function parseNote(text: string): DevNote | undefined {
+function parseNote(text: string): DevStateFile | undefined {
   let value: unknown
   try {
     value = JSON.parse(text)
@@ -140,7 +140,7 @@ function parseNote(text: string): DevNote | undefined {
     return undefined
   }
   if (typeof value !== 'object' || value === null) return undefined
-  const { version, nodes, control } = value as Partial<DevNote & { version: number }>
+  const { version, nodes, control } = value as Partial<DevStateFile & { version: number }>
   if (version !== 1 || typeof nodes !== 'number') return undefined
   return { nodes, ...(control === undefined ? {} : { control }) }
 }

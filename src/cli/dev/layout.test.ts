@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
-import { gather } from '../options/gather.ts'
+import { mergeSettings } from '../options/gather.ts'
 import { startOptions } from '../options/start.ts'
-import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withReports } from './layout.ts'
+import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
 
 const layout = (some: Partial<LayoutOptions> = {}) =>
   layoutOf({ nodes: 3, directory: '/d', kafkaPort: 9092, raftPort: 9192, httpPort: 6092, ...some })
@@ -19,7 +19,7 @@ test('every node gets the same peer list and its own id, ports and directory', (
   const { '--set': sets, ...settings } = flags
   assert.deepEqual(sets, ['a=1', 'b=2'])
   // Parse the arguments as the start command does.
-  const options = startOptions(gather({ flags: settings, sets: [], environment: {}, file: undefined }))
+  const options = startOptions(mergeSettings({ flags: settings, sets: [], environment: {}, file: undefined }))
   assert.equal(options.nodeId, 2)
   assert.equal(options.dataDir, '/d/node-2')
   assert.deepEqual(options.listeners, [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9093 }])
@@ -66,10 +66,10 @@ test('the environment of the nodes has nothing that contradicts their arguments'
 
 test("the chaos reports directory defaults to a sibling of the cluster's directory", () => {
   const beside = 'chaos.reports.dir=/here/chaos-reports'
-  assert.deepEqual(withReports(['a=1'], '/here/chronik-dev', {}), [beside, 'a=1'])
-  assert.deepEqual(withReports([], '/chronik-dev', {}), ['chaos.reports.dir=/chaos-reports'])
+  assert.deepEqual(withChaosReportsDir(['a=1'], '/here/chronik-dev', {}), [beside, 'a=1'])
+  assert.deepEqual(withChaosReportsDir([], '/chronik-dev', {}), ['chaos.reports.dir=/chaos-reports'])
   const said = ['chaos.reports.dir=/there']
-  assert.deepEqual(withReports(said, '/here/chronik-dev', {}), said)
+  assert.deepEqual(withChaosReportsDir(said, '/here/chronik-dev', {}), said)
   const environment = { CHRONIK_CHAOS_REPORTS_DIR: '/there' }
-  assert.deepEqual(withReports([], '/here/chronik-dev', environment), [])
+  assert.deepEqual(withChaosReportsDir([], '/here/chronik-dev', environment), [])
 })

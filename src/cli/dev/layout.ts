@@ -2,7 +2,7 @@
 
 import { hostPort } from '../../base/hosts.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
 import { settings } from '../options/options.ts'
 
@@ -32,17 +32,17 @@ const HOST = '127.0.0.1'
 export function layoutOf(options: LayoutOptions): NodeLayout[] {
   const { nodes, directory, kafkaPort, raftPort, httpPort } = options
   if (!NODE_COUNTS.includes(nodes)) {
-    throw usage(
+    throw usageError(
       `--nodes: ${nodes} is not supported; give 1, 3, 5 or 7 (an even number of nodes adds no fault tolerance)`,
     )
   }
   const bases = { '--kafka-port': kafkaPort, '--raft-port': raftPort, '--http-port': httpPort }
   for (const [flag, base] of Object.entries(bases)) {
     const last = base + nodes - 1
-    if (base < 1 || last > 65_535) throw usage(`${flag}: ports ${base} to ${last} are out of range`)
+    if (base < 1 || last > 65_535) throw usageError(`${flag}: ports ${base} to ${last} are out of range`)
     for (const [other, otherBase] of Object.entries(bases)) {
       if (other === flag || Math.abs(base - otherBase) >= nodes) continue
-      throw usage(`${flag} and ${other}: the ports of ${nodes} nodes overlap; choose other ports`)
+      throw usageError(`${flag} and ${other}: the ports of ${nodes} nodes overlap; choose other ports`)
     }
   }
   return Array.from({ length: nodes }, (_, i) => ({
@@ -84,7 +84,7 @@ const REPORTS = 'chaos.reports.dir'
  * Adds `chaos.reports.dir` to the settings of every node, unless the user has set it. It points next to the cluster's directory, so
  * that the console shows `chronik chaos` reports by default.
  */
-export function withReports(
+export function withChaosReportsDir(
   sets: readonly string[],
   directory: string,
   environment: Readonly<Record<string, string | undefined>>,

@@ -8,9 +8,9 @@ import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.t
 import { onSignal } from '../../env/node/signals.ts'
 import { thisProgram } from '../../env/node/this-program.ts'
 import { terminalAsk } from '../terminal/ask.ts'
-import type { DevWorld } from './dev-world.ts'
+import type { DevCliContext } from './dev-world.ts'
 
-export function realDevWorld(): DevWorld {
+export function realDevCliContext(): DevCliContext {
   // Ignore write errors, so that a closed output pipe does not bring down the cluster.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   const { program, args, text } = thisProgram()

@@ -7,15 +7,15 @@ import { Failure } from '../../base/failure.ts'
 import { type Stoppable, runUntilStopped } from '../start/stopping.ts'
 import { Deadline, poll, sleepFor } from '../../env/retry.ts'
 import { listenForControl } from './control.ts'
-import { devBanner, type DevFacts } from './dev-banner.ts'
+import { devBanner, type DevBannerInfo } from './dev-banner.ts'
 import { DevCluster } from './dev-cluster.ts'
-import type { DevWorld } from './dev-world.ts'
+import type { DevCliContext } from './dev-world.ts'
 import type { DevDirectory } from './directory.ts'
-import { type NodeLayout, nodeEnvironment, startArguments, withReports } from './layout.ts'
-import { secured } from './secured.ts'
+import { type NodeLayout, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
+import { ensureDevSecurityFiles } from './secured.ts'
 import { NodeLogs } from './node-logs.ts'
 
-export interface RunOptions {
+export interface DevRunOptions {
   readonly nodes: readonly NodeLayout[]
   readonly restart: boolean
   /** The `name=value` configs to set on every node. */
@@ -25,18 +25,23 @@ export interface RunOptions {
 }
 
 /** How long to wait for ports that the nodes of a killed supervisor may still hold. Those nodes exit within 2 s. */
-const PORT_PATIENCE_MS = 2500
+const PORT_WAIT_MS = 2500
 const PORT_RETRY_MS = 100
 const READY_POLL_MS = 50
 /** After this time, the supervisor prints which nodes it is still waiting for. */
-const READY_PATIENCE_MS = 10_000
+const READY_NOTICE_MS = 10_000
 
-export async function runDev(world: DevWorld, env: Env, directory: DevDirectory, options: RunOptions): Promise<void> {
+export async function runDev(
+  world: DevCliContext,
+  env: Env,
+  directory: DevDirectory,
+  options: DevRunOptions,
+): Promise<void> {
   const lock = await directory.lock()
   try {
     const before = await directory.readNote()
     const kept = await directory.holdsData()
-    await checkPorts(env, options.nodes, before?.control === undefined ? 0 : PORT_PATIENCE_MS)
+    await checkPorts(env, options.nodes, before?.control === undefined ? 0 : PORT_WAIT_MS)
     let cluster: RunningCluster | undefined
     const exitNow = (code: 0 | 1): never => {
       cluster?.killAll()
@@ -57,16 +62,16 @@ interface RunningCluster extends Stoppable {
 }
 
 async function startCluster(
-  world: DevWorld,
+  world: DevCliContext,
   env: Env,
   directory: DevDirectory,
-  { nodes, restart, sets: given, secure }: RunOptions,
+  { nodes, restart, sets: given, secure }: DevRunOptions,
   kept: boolean,
 ): Promise<RunningCluster> {
   const logs = new NodeLogs(world.say)
   const environment = nodeEnvironment(world.environment)
-  const sets = withReports(given, directory.path, world.environment)
-  const access = secure ? await secured(directory.path, nodes) : undefined
+  const sets = withChaosReportsDir(given, directory.path, world.environment)
+  const access = secure ? await ensureDevSecurityFiles(directory.path, nodes) : undefined
   const cluster = new DevCluster(
     {
       clock: env.clock,
@@ -88,9 +93,9 @@ async function startCluster(
   )
   const token = Buffer.from(env.random.bytes(16)).toString('hex')
   const supervisor = { pid: world.pid, directory: directory.path }
-  const door = await listenForControl(world.http, { cluster, token, supervisor })
+  const controlServer = await listenForControl(world.http, { cluster, token, supervisor })
   const count = nodes.length
-  const control = { pid: world.pid, port: door.address.port, token }
+  const control = { pid: world.pid, port: controlServer.address.port, token }
   await directory.writeNote({ nodes: count, control })
   cluster.start()
   let stopping = false
@@ -104,7 +109,7 @@ async function startCluster(
     killAll: () => cluster.killAll(),
     stop: async () => {
       stopping = true
-      await door.close()
+      await controlServer.close()
       await cluster.stop()
       await announced
       logs.close()
@@ -117,9 +122,9 @@ async function startCluster(
 async function checkPorts(
   env: Pick<Env, 'clock' | 'timers' | 'network'>,
   nodes: readonly NodeLayout[],
-  patienceMs: number,
+  waitMs: number,
 ): Promise<void> {
-  const deadline = new Deadline(env.clock, patienceMs)
+  const deadline = new Deadline(env.clock, waitMs)
   const until = (failure: NetError | undefined): boolean => failure?.code !== 'EADDRINUSE'
   const ports = nodes.flatMap(({ nodeId, kafka, raft, http }) => [
     { nodeId, address: kafka, what: 'Kafka', flag: '--kafka-port' },
@@ -154,13 +159,13 @@ async function probe({ network }: Pick<Env, 'network'>, address: NodeLayout['kaf
 
 /** Prints the banner once the cluster is ready. If that takes long, says once which nodes it is waiting for. */
 async function announce(
-  world: DevWorld,
+  world: DevCliContext,
   env: Pick<Env, 'clock' | 'timers'>,
   cluster: DevCluster,
-  about: DevFacts,
+  about: DevBannerInfo,
   isOver: () => boolean,
 ): Promise<void> {
-  const quiet = new Deadline(env.clock, READY_PATIENCE_MS)
+  const quiet = new Deadline(env.clock, READY_NOTICE_MS)
   let told = false
   while (!isOver()) {
     const report = await cluster.report()

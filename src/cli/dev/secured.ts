@@ -2,7 +2,7 @@
 
 import { hostPort } from '../../base/hosts.ts'
 import { randomText } from '../../env/node/random-text.ts'
-import { ADMIN, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets } from '../secure/node-config.ts'
+import { ADMIN_USER, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { bootstrapOf, type NodeLayout } from './layout.ts'
 
@@ -10,14 +10,17 @@ import { bootstrapOf, type NodeLayout } from './layout.ts'
 export const SECURE_DIRECTORY = 'secure'
 const DAYS = 3_650
 
-export interface Secured {
+export interface DevSecurityFiles {
   readonly path: string
   /** Returns the path of a node's config file. */
   readonly configOf: (node: NodeLayout) => string
 }
 
 /** Creates any missing certificates and secrets. The cluster then stays secured, so a later start cannot disable authentication. */
-export async function secured(directory: string, nodes: readonly NodeLayout[]): Promise<Secured> {
+export async function ensureDevSecurityFiles(
+  directory: string,
+  nodes: readonly NodeLayout[],
+): Promise<DevSecurityFiles> {
   const path = `${directory}/${SECURE_DIRECTORY}`
   const made = await SecureDirectory.open(path)
   const before = await readPassword(made)
@@ -29,19 +32,19 @@ export async function secured(directory: string, nodes: readonly NodeLayout[]): 
     await made.addNode(nodeId, { hosts: [], days: DAYS }, nodeFiles(own, shared))
   }
   // Always rewrite the client files, because the ports may have changed since the last run.
-  await made.writeClientFiles(ADMIN, {
+  await made.writeClientFiles(ADMIN_USER, {
     bootstrap: bootstrapOf(nodes),
     http: nodes.map(({ http }) => `https://${hostPort(http)}`).join(','),
     protocol: 'SASL_SSL',
     authorities: made.authorityPath,
-    login: { user: ADMIN, password: adminPassword },
+    login: { user: ADMIN_USER, password: adminPassword },
   })
   return { path, configOf: ({ nodeId }) => `${made.nodePath(nodeId)}/${CONFIG_FILE}` }
 }
 
 /** Returns the administrator's password, or undefined if the directory was never completed. */
 async function readPassword(made: SecureDirectory): Promise<string | undefined> {
-  if (!(await made.has(`${ADMIN}.properties`))) return undefined
+  if (!(await made.has(`${ADMIN_USER}.properties`))) return undefined
   const user = (await made.readNodeFile(1, FIRST_USER_FILE)) ?? ''
-  return user.trim().slice(`${ADMIN}:`.length)
+  return user.trim().slice(`${ADMIN_USER}:`.length)
 }

@@ -1,7 +1,7 @@
 // The link commands that change nothing: check, status and verify.
 
 import { Failure } from '../../base/failure.ts'
-import { currentProblems, unreportedSources } from '../../base/link-report.ts'
+import { currentLinkProblems, unreportedLinkSources } from '../../base/link-report.ts'
 import { type LinkState, linkStatusOf } from '../../base/link-status.ts'
 import { isLinked } from '../../base/topic-link.ts'
 import { LinkCheck, userWarnings } from '../../link/inspect/check.ts'
@@ -9,11 +9,11 @@ import { verifyLink } from '../../link/inspect/verify.ts'
 import { readLinkStates } from '../../link/link-state.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { textTable } from '../terminal/text-table.ts'
-import { metadataParts, partFailure, syncPart } from './metadata.ts'
+import { metadataParts, partFailure, syncMetadataPart } from './metadata.ts'
 import {
-  copies,
-  type LinkGiven,
-  type LinkWorld,
+  isPartCopied,
+  type LinkCommandOptions,
+  type LinkCliContext,
   type LinkPart,
   topicFilter,
   unmatchedPatterns,
@@ -22,10 +22,10 @@ import {
   withDestination,
 } from './options.ts'
 import {
-  general,
-  itemized,
+  remarkWithoutTopic,
+  groupLinkProblems,
   lagText,
-  print,
+  printLinkResult,
   problemsOf,
   remarksOf,
   remarksText,
@@ -41,21 +41,21 @@ const NOUNS: readonly (readonly [LinkPart, string])[] = [
   ['schemas', 'schema version'],
 ]
 
-export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
+export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions): Promise<void> {
   return withBothClusters(world, given, async (scope) => {
     const checker = new LinkCheck(scope)
     const topics = await checker.topics()
     for (const text of await unmatchedPatterns(given, 'topic', scope.source)) checker.problem(text)
     for (const text of await unmatchedPatterns(given, 'exclude', scope.source)) checker.warn(text)
-    const groups = copies(given, 'groups') ? await checker.groups() : null
+    const groups = isPartCopied(given, 'groups') ? await checker.groups() : null
     const counts: Record<LinkPart, number | null> = { groups, acls: null, quotas: null, schemas: null }
     for (const part of metadataParts(given)) {
       try {
-        const { count, problems, refusal } = await syncPart(world, given, scope, { part, dryRun: true })
+        const { count, problems, refusal } = await syncMetadataPart(world, given, scope, { part, dryRun: true })
         counts[part] = count
         if (part === 'acls' && refusal !== undefined) checker.problem(partFailure(part, refusal).message)
-        for (const { message } of remarksOf(itemized(problems), 'error')) checker.problem(message)
-        for (const { message } of remarksOf(itemized(problems), 'warning')) checker.warn(message)
+        for (const { message } of remarksOf(groupLinkProblems(problems), 'error')) checker.problem(message)
+        for (const { message } of remarksOf(groupLinkProblems(problems), 'warning')) checker.warn(message)
       } catch (error) {
         if (!(error instanceof Failure) || error.exitCode === 2) throw error
         checker.problem(error.message)
@@ -64,7 +64,7 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
     for (const warning of await userWarnings(scope)) checker.warn(warning)
     if (
       given.fromRegistry === undefined &&
-      copies(given, 'schemas') &&
+      isPartCopied(given, 'schemas') &&
       topics.some(({ topic }) => topic === '_schemas')
     ) {
       checker.warn(
@@ -85,7 +85,7 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
       ...NOUNS.flatMap(([part, noun]) => (counts[part] === null ? [] : plural(counts[part], noun))),
     ]
     const { sourceClusterId } = scope
-    await print(world, given, { ok: problems.length === 0, sourceClusterId, topics, ...counts, findings }, [
+    await printLinkResult(world, given, { ok: problems.length === 0, sourceClusterId, topics, ...counts, findings }, [
       textTable(
         ['topic', 'partitions', 'records', 'size'],
         topics.map(({ topic, partitions, records, bytes }) => [
@@ -109,33 +109,33 @@ const ADVICE: Readonly<Partial<Record<LinkState, string>>> = {
   promoting: 'A promotion is running or was interrupted. If this state lasts, repeat that command.',
 }
 
-export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> {
+export function linkStatusAction(world: LinkCliContext, given: LinkCommandOptions): Promise<void> {
   const includesTopic = topicFilter(given)
   return withDestination(world, given, async (destination) => {
     const { topics: all, reports } = await readLinkStates(destination)
     const links = all.filter(({ name }) => includesTopic(name))
-    const problems = currentProblems(reports, all, world.env.clock.nowMs())
-    const unreported = unreportedSources(links.filter(isLinked), reports)
+    const problems = currentLinkProblems(reports, all, world.env.clock.nowMs())
+    const unreported = unreportedLinkSources(links.filter(isLinked), reports)
     const topics = links.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
     const rows = topics.map(({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
       ...[topic, state, partitions, lagRecords ?? '-'],
       ...[lagSeconds === null ? '-' : lagText(lagSeconds), sourceClusterId],
     ])
-    await print(world, given, { topics, problems, unreportedSources: unreported }, [
+    await printLinkResult(world, given, { topics, problems, unreportedSources: unreported }, [
       rows.length === 0
         ? 'No linked topics.'
         : textTable(['topic', 'state', 'partitions', 'lag (records)', 'lag (time)', 'source'], rows),
       remarksText('Problems', [...problemsOf(topics), ...remarksOf(problems, 'error')]),
       remarksText('Warnings', [
         ...remarksOf(problems, 'warning'),
-        ...unreported.map((id) => general(unreportedText(id))),
+        ...unreported.map((id) => remarkWithoutTopic(unreportedText(id))),
       ]),
       ...new Set(topics.map(({ state }) => ADVICE[state] ?? '')),
     ])
   })
 }
 
-export function verifyAction(world: LinkWorld, given: LinkGiven): Promise<void> {
+export function linkVerifyAction(world: LinkCliContext, given: LinkCommandOptions): Promise<void> {
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatched(world, given, scope.source)
     const topics = await verifyLink(scope, (done, total) => world.progress?.(`${done} of ${total} partitions`))
@@ -147,7 +147,7 @@ export function verifyAction(world: LinkWorld, given: LinkGiven): Promise<void> 
       ...[one.topic, one.equalRecords, one.notCompared],
       one.differences.length > 0 ? 'differs' : one.notCompared > 0 ? 'equal so far' : 'equal',
     ])
-    await print(world, given, { ok: differences.length === 0, topics }, [
+    await printLinkResult(world, given, { ok: differences.length === 0, topics }, [
       textTable(['topic', 'equal records', 'not compared', 'result'], rows),
       remarksText('Differences', differences),
       notCompared === 0

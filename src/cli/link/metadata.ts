@@ -1,7 +1,7 @@
 // The metadata that a link copies beside topics and group offsets: ACLs, quotas and schemas.
 
 import { Failure } from '../../base/failure.ts'
-import type { ProblemKind } from '../../base/link-report.ts'
+import type { LinkProblemKind } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
@@ -12,21 +12,21 @@ import { syncAcls } from '../../link/metadata/acls.ts'
 import { syncQuotas } from '../../link/metadata/quotas.ts'
 import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
 import { BadBatchError } from '../../records/read.ts'
-import { copies, type LinkGiven, type LinkWorld, type LinkPart } from './options.ts'
-import { releaseRegistry, syncSchemas } from './schemas.ts'
+import { isPartCopied, type LinkCommandOptions, type LinkCliContext, type LinkPart } from './options.ts'
+import { endRegistryImportMode, syncSchemas } from './schemas.ts'
 
 export type SyncedPart = Exclude<LinkPart, 'groups'>
 
-export const KIND_OF_PART: Readonly<Record<LinkPart, ProblemKind>> = {
+export const KIND_OF_PART: Readonly<Record<LinkPart, LinkProblemKind>> = {
   groups: 'group',
   acls: 'acl',
   quotas: 'quota',
   schemas: 'schema',
 }
 
-export function metadataParts(given: LinkGiven): SyncedPart[] {
+export function metadataParts(given: LinkCommandOptions): SyncedPart[] {
   const schemas = given.fromRegistry === undefined ? [] : (['schemas'] as const)
-  return (['acls', 'quotas', ...schemas] as const).filter((part) => copies(given, part))
+  return (['acls', 'quotas', ...schemas] as const).filter((part) => isPartCopied(given, part))
 }
 
 const OPERATING_ERRORS = [Failure, LinkError, KafkaError, RequestError, ClientError, ProduceError, BadBatchError]
@@ -56,12 +56,12 @@ interface PartOptions extends Pick<SyncOptions, 'namesPending'> {
 const NOTHING: SyncResult = { count: 0, problems: [] }
 
 /** Topics were promoted while a round was reading the clusters. */
-class Overtaken extends Error {}
+class PromotedDuringSync extends Error {}
 
 /** Copies one part once, unless the link is complete. Whatever the operator can fix is thrown as a Failure. */
-export async function syncPart(
-  world: LinkWorld,
-  given: LinkGiven,
+export async function syncMetadataPart(
+  world: LinkCliContext,
+  given: LinkCommandOptions,
   scope: LinkScope,
   options: PartOptions,
 ): Promise<SyncResult> {
@@ -75,7 +75,7 @@ export async function syncPart(
     let hasChanged = false
     // Check for a promotion before each change, because a source that was down may respond after a failover.
     const beforeChange = async (): Promise<void> => {
-      if ((await topicPhases(scope)).promoted.length !== promoted.length) throw new Overtaken()
+      if ((await topicPhases(scope)).promoted.length !== promoted.length) throw new PromotedDuringSync()
       hasChanged = true
     }
     const round = { promoted, dryRun, namesPending, beforeChange }
@@ -85,10 +85,10 @@ export async function syncPart(
       return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })
     } finally {
       // A promotion may have ended IMPORT mode just before this round entered it again.
-      if (hasChanged && (await topicPhases(scope)).isFinished) await releaseRegistry(world, given, scope)
+      if (hasChanged && (await topicPhases(scope)).isFinished) await endRegistryImportMode(world, given, scope)
     }
   } catch (error) {
-    if (error instanceof Overtaken) return syncPart(world, given, scope, { ...options, completion })
+    if (error instanceof PromotedDuringSync) return syncMetadataPart(world, given, scope, { ...options, completion })
     if (error instanceof Failure && error.exitCode === 2) throw error
     if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type)) throw error
     throw partFailure(part, error.message, error)

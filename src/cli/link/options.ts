@@ -1,7 +1,7 @@
 // The options that the link commands share, and the connections to both clusters.
 
 import type { Command } from 'commander'
-import { Failure, usage } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { parseAddresses } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
@@ -15,15 +15,21 @@ import { fetch } from '../../protocol/messages/fetch.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { sha256Text } from '../../security/sha256.ts'
-import { type AdminAccess, withHttp } from '../connect/admin-client.ts'
-import type { BackupWorld } from '../backup/backup-options.ts'
-import { type AccessOptions, collect, timeoutMsOf, withAccess, withCluster } from '../connect/cluster-access.ts'
-import { explained } from '../connect/cluster-errors.ts'
+import { type AdminConnectionOptions, addHttpOptions } from '../connect/admin-client.ts'
+import type { BackupCliContext } from '../backup/backup-options.ts'
+import {
+  type KafkaConnectionOptions,
+  collectRepeatedOption,
+  timeoutMsOf,
+  addKafkaConnectionOptions,
+  withCluster,
+} from '../connect/cluster-access.ts'
+import { explainClientError } from '../connect/cluster-errors.ts'
 import { type CommandConfig, readCommandConfig } from '../connect/command-config.ts'
 
-export type LinkWorld = BackupWorld
+export type LinkCliContext = BackupCliContext
 
-export interface LinkGiven extends AccessOptions, AdminAccess {
+export interface LinkCommandOptions extends KafkaConnectionOptions, AdminConnectionOptions {
   readonly from?: string
   readonly fromConfig?: string
   readonly fromRegistry?: string
@@ -36,9 +42,9 @@ export interface LinkGiven extends AccessOptions, AdminAccess {
 const PARTS = ['groups', 'acls', 'quotas', 'schemas'] as const
 export type LinkPart = (typeof PARTS)[number]
 
-export const copies = ({ skip = [] }: LinkGiven, part: LinkPart): boolean => !skip.includes(part)
+export const isPartCopied = ({ skip = [] }: LinkCommandOptions, part: LinkPart): boolean => !skip.includes(part)
 
-export function withSource(command: Command): Command {
+export function addLinkSourceOptions(command: Command): Command {
   return command
     .option(
       '--from <host:port>',
@@ -47,15 +53,19 @@ export function withSource(command: Command): Command {
     .option('--from-config <file>', "client properties for the source's TLS and SASL")
 }
 
-export function withTopics(command: Command): Command {
-  return withAccess(command)
-    .option('--topic <pattern>', 'only these topics; * matches any text; repeatable (default: all)', collect)
-    .option('--exclude <pattern>', 'leave out these topics; repeatable', collect)
+export function addLinkTopicOptions(command: Command): Command {
+  return addKafkaConnectionOptions(command)
+    .option(
+      '--topic <pattern>',
+      'only these topics; * matches any text; repeatable (default: all)',
+      collectRepeatedOption,
+    )
+    .option('--exclude <pattern>', 'leave out these topics; repeatable', collectRepeatedOption)
     .option('--json', 'print JSON')
 }
 
-export function withMetadata(command: Command): Command {
-  return withHttp(command)
+export function addLinkMetadataOptions(command: Command): Command {
+  return addHttpOptions(command)
     .option(
       '--from-registry <url>',
       "the source's schema registry, whose schemas are copied with their ids",
@@ -70,29 +80,29 @@ export const REGISTRY_LOGIN_HINT = 'set basic.auth.user.info=USER:PASSWORD in th
 function checkedRegistryUrl(text: string): string {
   const url = URL.parse(text)
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.search + url.hash !== '') {
-    throw usage('--from-registry: give the URL of the registry, such as http://schemas:8081')
+    throw usageError('--from-registry: give the URL of the registry, such as http://schemas:8081')
   }
   if (url.username + url.password !== '')
-    throw usage(`--from-registry: remove the credentials, and ${REGISTRY_LOGIN_HINT}`)
+    throw usageError(`--from-registry: remove the credentials, and ${REGISTRY_LOGIN_HINT}`)
   return text
 }
 
 function addParts(text: string, before: readonly LinkPart[] = []): LinkPart[] {
   const parts = text.split(',').map((name) => {
     const part = PARTS.find((one) => one === name.trim().toLowerCase())
-    if (part === undefined) throw usage(`--skip: "${name}" is not one of ${PARTS.join(', ')}`)
+    if (part === undefined) throw usageError(`--skip: "${name}" is not one of ${PARTS.join(', ')}`)
     return part
   })
   return [...before, ...parts]
 }
 
-export function topicFilter({ topic = ['*'], exclude = [] }: LinkGiven): (name: string) => boolean {
+export function topicFilter({ topic = ['*'], exclude = [] }: LinkCommandOptions): (name: string) => boolean {
   const [included, excluded] = [patternOf(topic, '--topic'), patternOf(exclude, '--exclude')]
   return (name) => name !== LINK_LEDGER_TOPIC && included.test(name) && !excluded.test(name)
 }
 
 /** Hashes the topic selection. The hash does not depend on the order of the patterns. */
-function selectionOf({ topic = ['*'], exclude = [] }: LinkGiven): string {
+function selectionOf({ topic = ['*'], exclude = [] }: LinkCommandOptions): string {
   const sorted = (texts: readonly string[]): string[] =>
     texts
       .flatMap((text) => text.split(','))
@@ -103,7 +113,7 @@ function selectionOf({ topic = ['*'], exclude = [] }: LinkGiven): string {
 
 /** A message for each pattern of the option that matches no topic of the source. */
 export async function unmatchedPatterns(
-  given: LinkGiven,
+  given: LinkCommandOptions,
   option: 'topic' | 'exclude',
   source: Cluster,
 ): Promise<string[]> {
@@ -117,7 +127,11 @@ export async function unmatchedPatterns(
   })
 }
 
-export async function warnOfUnmatched(world: LinkWorld, given: LinkGiven, source: Cluster): Promise<void> {
+export async function warnOfUnmatched(
+  world: LinkCliContext,
+  given: LinkCommandOptions,
+  source: Cluster,
+): Promise<void> {
   for (const option of ['topic', 'exclude'] as const) {
     for (const message of await unmatchedPatterns(given, option, source)) world.say(`warning: ${message}`)
   }
@@ -127,26 +141,31 @@ function patternOf(texts: readonly string[], flag: string): RegExp {
   const patterns = texts.flatMap((text) => text.split(',')).map((text) => text.trim())
   const wrong = patterns.find((text) => !/^[\w.*-]+$/.test(text) || text.startsWith('.*'))
   if (wrong !== undefined) {
-    throw usage(
+    throw usageError(
       `${flag}: "${wrong}" is not a topic name or a pattern such as 'orders*'; regular expressions are not supported`,
     )
   }
   return new RegExp(`^(?:${patterns.join('|').replaceAll('.', '\\.').replaceAll(/\*+/g, '.*')})$`)
 }
 
-export async function sourceConfigOf(world: LinkWorld, { fromConfig }: LinkGiven): Promise<CommandConfig | undefined> {
+export async function sourceConfigOf(
+  world: LinkCliContext,
+  { fromConfig }: LinkCommandOptions,
+): Promise<CommandConfig | undefined> {
   if (fromConfig === undefined) return undefined
   const config = await readCommandConfig(fromConfig, world.readFile)
   const unused = config.names.find((name) => /^(ssl|sasl)\./.test(name))
   if (unused !== undefined && config.text('security.protocol') === '') {
-    throw usage(`${fromConfig}: ${unused} has no effect without security.protocol; set it, for example to SASL_SSL`)
+    throw usageError(
+      `${fromConfig}: ${unused} has no effect without security.protocol; set it, for example to SASL_SSL`,
+    )
   }
   return config
 }
 
 export function withDestination<T>(
-  world: LinkWorld,
-  given: LinkGiven,
+  world: LinkCliContext,
+  given: LinkCommandOptions,
   action: (destination: Cluster) => Promise<T>,
 ): Promise<T> {
   return withCluster(world, given, (destination) =>
@@ -160,14 +179,14 @@ export function withDestination<T>(
 
 /** Connects to both clusters and runs `action`. The source never gets this cluster's credentials, and has no default address. */
 export async function withBothClusters<T>(
-  world: LinkWorld,
-  given: LinkGiven,
+  world: LinkCliContext,
+  given: LinkCommandOptions,
   action: (scope: LinkScope) => Promise<T>,
 ): Promise<T> {
   const includesTopic = topicFilter(given)
   const config = await sourceConfigOf(world, given)
   const from = given.from ?? config?.bootstrap
-  if (from === undefined) throw usage('name the source cluster with --from host:port')
+  if (from === undefined) throw usageError('name the source cluster with --from host:port')
   const bootstrap = parseAddresses(from, given.from === undefined ? `${given.fromConfig}: bootstrap.servers` : '--from')
   const source = new Cluster(world.env, {
     ...config?.connection,
@@ -181,7 +200,7 @@ export async function withBothClusters<T>(
     })
     return await withDestination(world, given, async (destination) => {
       if ((await clusterIdOf(destination)) === sourceClusterId) {
-        throw usage(
+        throw usageError(
           '--from and --bootstrap lead to the same cluster; --bootstrap names the Chronik cluster that receives the copy',
         )
       }
@@ -192,7 +211,7 @@ export async function withBothClusters<T>(
             'Otherwise upgrade it',
         )
       }
-      const includesGroup = (): boolean => copies(given, 'groups')
+      const includesGroup = (): boolean => isPartCopied(given, 'groups')
       return action({
         source,
         destination,
@@ -226,7 +245,7 @@ async function identify(source: Cluster): Promise<string> {
 }
 
 function sourceFailure(error: unknown, where: string, config: CommandConfig | undefined): unknown {
-  const failure = explained(error, {
+  const failure = explainClientError(error, {
     where,
     isConnected: false,
     suggest: (words) => `"chronik ${words}"`,

@@ -1,10 +1,10 @@
 // The progress output of a running link.
 
-import { KIND_TITLES } from '../../base/link-report.ts'
+import { LINK_PROBLEM_KIND_TITLES } from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import type { LinkProgress } from '../../link/link-types.ts'
 import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
-import type { LinkGiven, LinkWorld } from './options.ts'
+import type { LinkCommandOptions, LinkCliContext } from './options.ts'
 import { lagText, sumOf } from './report.ts'
 
 export const PROGRESS_INTERVAL_MS = 1_000
@@ -41,12 +41,12 @@ function summaryOf(progress: LinkProgress, nowMs: number) {
 type Summary = ReturnType<typeof summaryOf>
 
 export class LinkProgressReport {
-  readonly #world: LinkWorld
+  readonly #world: LinkCliContext
   readonly #isJson: boolean
   readonly #samples: (Pick<Summary, 'copiedBytes' | 'lagRecords'> & { readonly atMs: number })[]
   #lastLine = { state: '', atMs: 0 }
 
-  constructor(world: LinkWorld, { json }: LinkGiven) {
+  constructor(world: LinkCliContext, { json }: LinkCommandOptions) {
     this.#world = world
     this.#isJson = json === true
     this.#samples = [{ copiedBytes: 0, lagRecords: 0, atMs: world.env.clock.monotonicMs() }]
@@ -84,7 +84,7 @@ function textOf(summary: Summary, bytesPerSecond: number, gain: number): string 
   const { state, topics, lagRecords, lagSeconds, promotedTopics, stoppedTopics, skippedTopics } = summary
   const others = Object.entries({ promoted: promotedTopics, stopped: stoppedTopics, skipped: skippedTopics })
     .map(([word, count]) => (count === 0 ? '' : `; ${plural(count, 'topic')} ${word}`))
-    .concat(summary.incomplete.map((kind) => `; ${KIND_TITLES[kind]} incomplete`))
+    .concat(summary.incomplete.map((kind) => `; ${LINK_PROBLEM_KIND_TITLES[kind]} incomplete`))
     .join('')
   if (state === 'idle') return `no topic to copy${others}`
   const records = plural(lagRecords, 'record')

@@ -1,11 +1,11 @@
 // How the link commands print their results.
 
 import { Level } from '../../base/format-level.ts'
-import { KIND_TITLES, type LinkProblem, type ReportedProblem } from '../../base/link-report.ts'
+import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemSummary } from '../../base/link-report.ts'
 import type { LinkStatus } from '../../base/link-status.ts'
-import { visibleText } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { plural, timeLeftText } from '../terminal/amounts.ts'
-import type { LinkGiven, LinkWorld } from './options.ts'
+import type { LinkCommandOptions, LinkCliContext } from './options.ts'
 
 export interface TopicRemark {
   readonly topic: string | null
@@ -17,9 +17,9 @@ const NAMES_SHOWN_MAX = 20
 const LINES_SHOWN_MAX = 50
 
 /** Prints the value with --json, and otherwise the paragraphs that are not empty. */
-export function print(
-  world: LinkWorld,
-  { json }: LinkGiven,
+export function printLinkResult(
+  world: LinkCliContext,
+  { json }: LinkCommandOptions,
   value: object,
   paragraphs: readonly string[],
 ): Promise<void> {
@@ -43,7 +43,7 @@ export function remarksText(title: string, remarks: readonly TopicRemark[]): str
       const names = same.flatMap(({ topic, partition = null }) =>
         topic === null ? [] : partition === null ? topic : `${topic}-${partition}`,
       )
-      return `  ${visibleText(names.length === 0 ? message : `${namesText(names)}: ${message}`)}`
+      return `  ${escapeControlCharacters(names.length === 0 ? message : `${namesText(names)}: ${message}`)}`
     },
   )
   const more = lines.splice(LINES_SHOWN_MAX).length
@@ -51,21 +51,21 @@ export function remarksText(title: string, remarks: readonly TopicRemark[]): str
   return lines.length === 0 ? '' : [`${title}:`, ...lines].join('\n')
 }
 
-export const general = (message: string): TopicRemark => ({ topic: null, message })
+export const remarkWithoutTopic = (message: string): TopicRemark => ({ topic: null, message })
 
-function problemText({ kind, message, names, count }: ReportedProblem): string {
+function problemText({ kind, message, names, count }: LinkProblemSummary): string {
   const more = count > names.length ? ` and ${count - names.length} more` : ''
   const items = count === 0 ? '' : ` (${names.join(kind === 'acl' || kind === 'quota' ? '; ' : ', ')}${more})`
-  return `${KIND_TITLES[kind] ?? kind}${items}: ${message}`
+  return `${LINK_PROBLEM_KIND_TITLES[kind] ?? kind}${items}: ${message}`
 }
 
-export const remarksOf = (problems: readonly ReportedProblem[], severity: 'error' | 'warning'): TopicRemark[] =>
+export const remarksOf = (problems: readonly LinkProblemSummary[], severity: 'error' | 'warning'): TopicRemark[] =>
   problems
     .filter((one) => (one.severity === 'error') === (severity === 'error'))
-    .map((one) => general(problemText(one)))
+    .map((one) => remarkWithoutTopic(problemText(one)))
 
 /** Groups in-memory problems by message. Unlike a stored report, the result lists every name. */
-export function itemized(problems: readonly LinkProblem[]): ReportedProblem[] {
+export function groupLinkProblems(problems: readonly LinkProblem[]): LinkProblemSummary[] {
   const groups = Map.groupBy(problems, ({ kind, severity, message }) => `${kind} ${severity} ${message}`)
   return Array.from(groups.values(), (same) => {
     const { kind, severity, message } = same[0]!

@@ -1,16 +1,21 @@
 // Follows the source's schema registry. While topics are linked, this cluster's registry stays in IMPORT mode, so that no client takes an
 // id which the source may still assign. The ledger records that, so that a promotion or a failover knows to end it.
 
-import { Failure, usage } from '../../base/failure.ts'
-import type { LinkProblem, Severity } from '../../base/link-report.ts'
-import { Ledger } from '../../link/metadata/ledger.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
+import { LinkLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import { JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from '../connect/client-tls.ts'
+import {
+  JAVA_TLS_PROPERTIES,
+  TLS_STORE_PROPERTIES,
+  tlsFromProperties,
+  redactPropertyName,
+} from '../connect/client-tls.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
-import { type LinkGiven, type LinkWorld, REGISTRY_LOGIN_HINT, sourceConfigOf } from './options.ts'
+import { type LinkCommandOptions, type LinkCliContext, REGISTRY_LOGIN_HINT, sourceConfigOf } from './options.ts'
 
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
@@ -24,7 +29,7 @@ const SECURITY_PROPERTY = /^(schema\.registry\.(ssl|proxy)|(schema\.registry\.)?
 const SUPPORTED: ReadonlySet<string> = new Set([
   USER_INFO,
   'ssl.enabled.protocols',
-  ...STORE_PROPERTIES,
+  ...TLS_STORE_PROPERTIES,
   ...JAVA_TLS_PROPERTIES,
 ])
 /** Properties that are supported with only this one value. */
@@ -38,21 +43,21 @@ function checkProperty(path: string, property: string, value: string): void {
   const only = ONLY_VALUES.get(name)
   if (!SECURITY_PROPERTY.test(property) || SUPPORTED.has(name) || value.toUpperCase() === only) return
   const problem = only === undefined ? 'is not supported' : `must be ${only}`
-  throw usage(
-    `${path}: ${withoutSecret(property)} ${problem} for the source's registry; see "Schemas" in docs/guides/link.md`,
+  throw usageError(
+    `${path}: ${redactPropertyName(property)} ${problem} for the source's registry; see "Schemas" in docs/guides/link.md`,
   )
 }
 
 /** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */
-export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promise<RegistryClient> {
+export async function sourceRegistry(world: LinkCliContext, given: LinkCommandOptions): Promise<RegistryClient> {
   const url = new URL(given.fromRegistry!)
   const config = await sourceConfigOf(world, given)
   const text = config?.text ?? (() => '')
   for (const name of config?.names ?? []) checkProperty(given.fromConfig!, name, text(name))
   const own = (name: string): string => text(`schema.registry.${name}`)
-  const tls = await tlsFrom(given.fromConfig ?? '', own, world.readFile)
+  const tls = await tlsFromProperties(given.fromConfig ?? '', own, world.readFile)
   if (url.protocol === 'http:' && Object.keys(tls).length > 0) {
-    throw usage('--from-registry: the schema.registry.ssl properties need an https:// URL')
+    throw usageError('--from-registry: the schema.registry.ssl properties need an https:// URL')
   }
   return RegistryClient.at(world, url, {
     userInfo: own(USER_INFO) || text(USER_INFO) || undefined,
@@ -66,10 +71,14 @@ export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promis
 }
 
 /** Opens the destination's registry after checking its cluster id, because the default --http may lead to another cluster. */
-async function ownRegistry(world: LinkWorld, given: LinkGiven, { destination }: Scope): Promise<RegistryClient> {
+async function ownRegistry(
+  world: LinkCliContext,
+  given: LinkCommandOptions,
+  { destination }: Scope,
+): Promise<RegistryClient> {
   const { clusterId } = await (await AdminClient.open(world, given)).status()
   if (clusterId !== (await destination.refresh([])).clusterId) {
-    throw usage(
+    throw usageError(
       '--http and --bootstrap lead to different clusters; give the HTTP address of a node that receives the copy',
     )
   }
@@ -77,16 +86,16 @@ async function ownRegistry(world: LinkWorld, given: LinkGiven, { destination }: 
 }
 
 export async function syncSchemas(
-  world: LinkWorld,
-  given: LinkGiven,
+  world: LinkCliContext,
+  given: LinkCommandOptions,
   scope: Scope,
   { promoted, dryRun, beforeChange }: SyncOptions,
 ): Promise<SyncResult> {
   const registries = { source: await sourceRegistry(world, given), target: await ownRegistry(world, given, scope) }
-  const ledger = await Ledger.read(scope, 'registry')
+  const ledger = await LinkLedger.read(scope, 'registry')
   const isReleased = promoted.length > 0 && ledger.has(RELEASED)
   const problems: LinkProblem[] = []
-  const note = (severity: Severity, name: string | null, message: string): void =>
+  const note = (severity: LinkProblemSeverity, name: string | null, message: string): void =>
     void problems.push({ kind: 'schema', severity, name, message })
   const { imported, alreadyPresent, notCopied } = await importRegistry(registries, {
     contextPrefix: '',
@@ -110,11 +119,15 @@ export async function syncSchemas(
   }
 }
 
-export const holdsRegistry = async (scope: Scope): Promise<boolean> =>
-  (await Ledger.read(scope, 'registry')).has(IMPORT_MODE)
+export const isRegistryInImportMode = async (scope: Scope): Promise<boolean> =>
+  (await LinkLedger.read(scope, 'registry')).has(IMPORT_MODE)
 
 /** Ends IMPORT mode, so that clients can register schemas in the destination's registry. */
-export async function releaseRegistry(world: LinkWorld, given: LinkGiven, scope: Scope): Promise<void> {
+export async function endRegistryImportMode(
+  world: LinkCliContext,
+  given: LinkCommandOptions,
+  scope: Scope,
+): Promise<void> {
   try {
     const registry = await ownRegistry(world, given, scope)
     const { mode } = await registry.get<{ mode: string }>('/mode')
@@ -126,7 +139,7 @@ export async function releaseRegistry(world: LinkWorld, given: LinkGiven, scope:
       { cause: error },
     )
   }
-  const ledger = await Ledger.read(scope, 'registry')
+  const ledger = await LinkLedger.read(scope, 'registry')
   await ledger.add([RELEASED])
   await ledger.keepOnly([RELEASED])
 }

@@ -4,7 +4,7 @@ import { Condition } from '../../env/condition.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { createLogger } from '../../env/node/logger.ts'
-import { findLeftBehind } from '../../link/inspect/left-behind.ts'
+import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import { declareLinkMetrics } from '../../link/link-metrics.ts'
 import { LinkRun } from '../../link/link-run.ts'
 import type { LinkOptions } from '../../link/link-types.ts'
@@ -13,11 +13,17 @@ import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/moving.ts'
-import { KIND_OF_PART, metadataParts, partFailure, type SyncedPart, syncPart } from './metadata.ts'
-import { copies, type LinkGiven, type LinkWorld, warnOfUnmatched, withBothClusters } from './options.ts'
+import { KIND_OF_PART, metadataParts, partFailure, type SyncedPart, syncMetadataPart } from './metadata.ts'
+import {
+  isPartCopied,
+  type LinkCommandOptions,
+  type LinkCliContext,
+  warnOfUnmatched,
+  withBothClusters,
+} from './options.ts'
 import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
 
-export interface StartGiven extends LinkGiven {
+export interface LinkStartOptions extends LinkCommandOptions {
   readonly rate?: string
   readonly metrics?: string
 }
@@ -27,33 +33,34 @@ const METADATA_INTERVAL_MS = 5_000
 const PAUSE_FACTOR = 4
 const PAUSE_MS_MAX = 60_000
 
-export function linkOptionsOf(world: LinkWorld, given: LinkGiven, scope: LinkScope): LinkOptions {
+export function linkOptionsOf(world: LinkCliContext, given: LinkCommandOptions, scope: LinkScope): LinkOptions {
   const write = (line: string): void => {
     world.progress?.('')
     world.say(line.trimEnd())
   }
   const log = createLogger({ json: given.json === true, write })
   const planner = new TopicPlanner(scope)
-  return { ...scope, log, copiesGroups: copies(given, 'groups'), planTopics: (topics) => planner.plan(topics) }
+  return { ...scope, log, copiesGroups: isPartCopied(given, 'groups'), planTopics: (topics) => planner.plan(topics) }
 }
 
-export function startAction(world: LinkWorld, given: StartGiven): Promise<void> {
+export function linkStartAction(world: LinkCliContext, given: LinkStartOptions): Promise<void> {
   const bytesPerSecondMax = parseRate(given.rate ?? 'off', '--rate') ?? undefined
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatched(world, given, scope.source)
     const options = linkOptionsOf(world, given, scope)
-    for (const { topic, message } of (await findLeftBehind(scope)).shadowed) options.log.warn(message, { topic })
+    for (const { topic, message } of (await findUncopiedSourceData(scope)).shadowed)
+      options.log.warn(message, { topic })
     const link = new LinkRun({ ...options, bytesPerSecondMax })
     const parts = metadataParts(given)
     const { clock } = world.env
     const sync = async (part: SyncedPart): Promise<SyncResult> => {
       const startMs = clock.monotonicMs()
-      const result = await syncPart(world, given, scope, { part, completion: link.completion })
+      const result = await syncMetadataPart(world, given, scope, { part, completion: link.completion })
       link.problems.copied(KIND_OF_PART[part], result.problems, startMs)
       return result
     }
     for (const part of given.skip ?? []) link.problems.skipped(KIND_OF_PART[part], `--skip ${part}`)
-    const followed = copies(given, 'groups') ? [...parts, 'groups' as const] : parts
+    const followed = isPartCopied(given, 'groups') ? [...parts, 'groups' as const] : parts
     const metrics = new Metrics()
     declareLinkMetrics(
       metrics,
@@ -100,12 +107,12 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
 /** Periodic loops that stop when the link stops. A loop that throws stops the link. */
 class Loops {
   isOver = false
-  readonly #world: LinkWorld
+  readonly #world: LinkCliContext
   readonly #link: LinkRun
   readonly #waiting = new Condition()
   readonly #errors: unknown[] = []
 
-  constructor(world: LinkWorld, link: LinkRun) {
+  constructor(world: LinkCliContext, link: LinkRun) {
     this.#world = world
     this.#link = link
   }

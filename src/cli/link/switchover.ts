@@ -1,56 +1,62 @@
 // `chronik link promote` and `chronik link failover`.
 
 import type { Command } from 'commander'
-import { Failure, usage } from '../../base/failure.ts'
-import { positive } from '../../base/given-values.ts'
-import { isLive, type LinkProblem, type LinkReport, problemsIn, unreportedSources } from '../../base/link-report.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parsePositiveNumber } from '../../base/given-values.ts'
+import {
+  isLinkReportLive,
+  type LinkProblem,
+  type LinkReport,
+  distinctLinkProblems,
+  unreportedLinkSources,
+} from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
-import { visibleText } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { STOPPED_ADVICE } from '../../link/copy/partition-copy.ts'
 import { userWarnings } from '../../link/inspect/check.ts'
-import { findLeftBehind } from '../../link/inspect/left-behind.ts'
+import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import {
   type LinkedTopic,
-  type Obstacle,
-  type Promotion,
+  type PromotionObstacle,
+  type PromotionResult,
   PromotionRefused,
   PromotionUnfinished,
 } from '../../link/link-types.ts'
-import { Ledger } from '../../link/metadata/ledger.ts'
+import { LinkLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { failover, promote } from '../../link/promotion.ts'
 import { plural } from '../terminal/amounts.ts'
-import { secondsText } from '../backup/backup-copy.ts'
+import { formatTimeToSecond } from '../backup/backup-copy.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { type SyncedPart, metadataParts, partFailure, syncPart, topicPhases } from './metadata.ts'
+import { type SyncedPart, metadataParts, partFailure, syncMetadataPart, topicPhases } from './metadata.ts'
 import {
-  copies,
-  type LinkGiven,
-  type LinkWorld,
+  isPartCopied,
+  type LinkCommandOptions,
+  type LinkCliContext,
   topicFilter,
   warnOfUnmatched,
   withBothClusters,
   withDestination,
 } from './options.ts'
 import {
-  general,
-  itemized,
+  remarkWithoutTopic,
+  groupLinkProblems,
   remarksOf,
   unreportedText,
   namesText,
-  print,
+  printLinkResult,
   problemsOf,
   type TopicRemark,
   remarksText,
   sumOf,
 } from './report.ts'
-import { holdsRegistry, releaseRegistry } from './schemas.ts'
+import { isRegistryInImportMode, endRegistryImportMode } from './schemas.ts'
 import { linkOptionsOf } from './start.ts'
 import { readLinkStates } from '../../link/link-state.ts'
-import { isLinked, knownLagOf, LinkPhase } from '../../base/topic-link.ts'
+import { isLinked, reportedLinkLag, LinkPhase } from '../../base/topic-link.ts'
 
-export interface SwitchGiven extends LinkGiven {
+export interface SwitchoverOptions extends LinkCommandOptions {
   readonly yes?: boolean
   readonly wait: string
   readonly quietSeconds: string
@@ -58,7 +64,7 @@ export interface SwitchGiven extends LinkGiven {
 
 const NOTHING = 'nothing was promoted'
 
-const ADVICE: Readonly<Record<Obstacle['kind'], string>> = {
+const ADVICE: Readonly<Record<PromotionObstacle['kind'], string>> = {
   written: "Stop the source's producers.",
   'open-transaction': 'Wait until the open transactions commit or time out.',
   consumed: "Stop the source's consumers.",
@@ -74,23 +80,23 @@ const withoutAdvice = <T extends TopicRemark>(remark: T): T => ({
   message: remark.message.replace(`. ${STOPPED_ADVICE}`, ''),
 })
 
-export function promoteAction(world: LinkWorld, given: SwitchGiven, command: Command): Promise<void> {
-  const quietMs = positive(given.quietSeconds, '--quiet-seconds') * 1000
-  const timeoutMs = positive(given.wait, '--wait') * 1000 + quietMs
+export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, command: Command): Promise<void> {
+  const quietMs = parsePositiveNumber(given.quietSeconds, '--quiet-seconds') * 1000
+  const timeoutMs = parsePositiveNumber(given.wait, '--wait') * 1000 + quietMs
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatched(world, given, scope.source)
     const { linked } = await topicPhases(scope)
     const chosen = linked.filter(scope.includesTopic)
     const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
-    const { notLinked, shadowed, late } = await findLeftBehind(scope)
+    const { notLinked, shadowed, late } = await findUncopiedSourceData(scope)
     if (chosen.length > 0 && shadowed.length > 0) await refuse(world, given, new PromotionRefused(shadowed))
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
-    const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(general)
+    const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(remarkWithoutTopic)
     if (given.yes !== true && chosen.length > 0) {
       if (notLinked.length > 0) world.say(`warning: never linked: ${namesText(notLinked)}`)
       const expected = await copyMetadata(world, given, chosenScope, { parts, dryRun: true })
-      for (const { message } of [...notes, ...expected]) world.say(`warning: ${visibleText(message)}`)
+      for (const { message } of [...notes, ...expected]) world.say(`warning: ${escapeControlCharacters(message)}`)
       await confirm(world, {
         question: `Stop copying ${namesText(chosen)}, and accept writes here?`,
         command,
@@ -127,57 +133,60 @@ export function promoteAction(world: LinkWorld, given: SwitchGiven, command: Com
 }
 
 /** Returns the partial result of an unfinished promotion, so that `finish` can report what was done before it fails. */
-function unlessUnfinished(error: unknown): Promotion {
+function unlessUnfinished(error: unknown): PromotionResult {
   if (error instanceof PromotionUnfinished) return error.result
   throw error
 }
 
 /** Copies `parts`, only compares the other kinds of metadata, and returns what differs from the source. */
 async function copyMetadata(
-  world: LinkWorld,
-  given: LinkGiven,
+  world: LinkCliContext,
+  given: LinkCommandOptions,
   scope: LinkScope,
   { parts, dryRun }: { readonly parts: readonly SyncedPart[]; readonly dryRun: boolean },
 ): Promise<TopicRemark[]> {
   const found: LinkProblem[] = []
-  const remarks = (given.skip ?? []).map((part) => general(`${part} were not copied (--skip ${part})`))
+  const remarks = (given.skip ?? []).map((part) => remarkWithoutTopic(`${part} were not copied (--skip ${part})`))
   for (const part of metadataParts(given)) {
     const isCopied = parts.includes(part)
     try {
       const round = { part, dryRun: dryRun || !isCopied, namesPending: !isCopied }
-      const { problems, refusal } = await syncPart(world, given, scope, round)
+      const { problems, refusal } = await syncMetadataPart(world, given, scope, round)
       if (isCopied && refusal !== undefined) throw partFailure(part, refusal)
       found.push(...problems)
     } catch (error) {
       if (isCopied || !(error instanceof Failure)) throw error
-      remarks.push(general(error.message))
+      remarks.push(remarkWithoutTopic(error.message))
     }
   }
-  const all = itemized(found)
+  const all = groupLinkProblems(found)
   return [...remarksOf(all, 'error'), ...remarksOf(all, 'warning'), ...remarks]
 }
 
 /** Returns the kinds of metadata that the link has been copying. A promotion completes only those, even if --skip is not repeated. */
-async function followedParts(given: LinkGiven, scope: LinkScope): Promise<SyncedPart[]> {
-  if (given.fromRegistry === undefined && copies(given, 'schemas') && (await holdsRegistry(scope))) {
-    throw usage(`${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`)
+async function followedParts(given: LinkCommandOptions, scope: LinkScope): Promise<SyncedPart[]> {
+  if (given.fromRegistry === undefined && isPartCopied(given, 'schemas') && (await isRegistryInImportMode(scope))) {
+    throw usageError(
+      `${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`,
+    )
   }
   const parts: SyncedPart[] = []
   for (const part of metadataParts(given)) {
-    if (part === 'schemas' || !(await Ledger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty) parts.push(part)
+    if (part === 'schemas' || !(await LinkLedger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty)
+      parts.push(part)
   }
   return parts
 }
 
-async function refuse(world: LinkWorld, given: LinkGiven, error: unknown): Promise<never> {
+async function refuse(world: LinkCliContext, given: LinkCommandOptions, error: unknown): Promise<never> {
   if (!(error instanceof PromotionRefused)) throw error
   const obstacles = error.obstacles.map(withoutAdvice)
-  if (given.json === true) await print(world, given, { promoted: [], obstacles }, [])
+  if (given.json === true) await printLinkResult(world, given, { promoted: [], obstacles }, [])
   const advice = [...new Set(obstacles.map(({ kind }) => ADVICE[kind])), 'Then repeat this command.']
   throw new Failure(`${remarksText(error.message, obstacles)}\n${advice.join(' ')}`, { cause: error })
 }
 
-export function failoverAction(world: LinkWorld, given: SwitchGiven, command: Command): Promise<void> {
+export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, command: Command): Promise<void> {
   const includesTopic = topicFilter(given)
   return withDestination(world, given, async (destination) => {
     const { topics, reports } = await readLinkStates(destination)
@@ -185,7 +194,7 @@ export function failoverAction(world: LinkWorld, given: SwitchGiven, command: Co
     const unknown = unknownMetadata(chosen, reports, world.env.clock.nowMs())
     if (given.yes !== true && chosen.length > 0) {
       const sources = new Set(chosen.map(({ sourceClusterId }) => sourceClusterId))
-      const problems = problemsIn(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)))
+      const problems = distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)))
       const stopped = problemsOf(chosen.map((link) => linkStatusOf(link, world.env.clock.nowMs())))
       const missing = [
         ...chosen.map(possiblyMissing),
@@ -203,7 +212,7 @@ export function failoverAction(world: LinkWorld, given: SwitchGiven, command: Co
     const result = await failover({ destination, includesTopic }).catch(unlessUnfinished)
     const caution =
       'consumers may repeat records, and transactions may be incomplete; keep clients away from the source'
-    const notes = result.promoted.length === 0 ? [] : [general(caution)]
+    const notes = result.promoted.length === 0 ? [] : [remarkWithoutTopic(caution)]
     await finish(world, given, destination, {
       result,
       notes,
@@ -215,35 +224,35 @@ export function failoverAction(world: LinkWorld, given: SwitchGiven, command: Co
 /** Warns of metadata that may be missing because a source's link is not reporting. */
 function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): TopicRemark[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
-  const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLive(report, nowMs))
+  const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs))
   return [
-    ...unreportedSources(links, reports).map(unreportedText),
+    ...unreportedLinkSources(links, reports).map(unreportedText),
     ...ended.map(
       ({ reportedAtMs }) =>
-        `topics, group offsets and metadata that changed after the link last reported, at ${secondsText(reportedAtMs)}`,
+        `topics, group offsets and metadata that changed after the link last reported, at ${formatTimeToSecond(reportedAtMs)}`,
     ),
-  ].map(general)
+  ].map(remarkWithoutTopic)
 }
 
 function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): TopicRemark {
-  const known = sumOf([...partitions.values()], knownLagOf)
+  const known = sumOf([...partitions.values()], reportedLinkLag)
   const since =
     caughtUpAtMs < 0
       ? 'records of any age, because the first copy was not complete'
-      : `records that the source acknowledged after ${secondsText(caughtUpAtMs)}`
+      : `records that the source acknowledged after ${formatTimeToSecond(caughtUpAtMs)}`
   return { topic, message: `${since} (last known lag: ${plural(known, 'record')})` }
 }
 
 interface Outcome {
-  readonly result: Promotion
+  readonly result: PromotionResult
   readonly notes: readonly TopicRemark[]
   readonly missing: readonly TopicRemark[]
 }
 
 /** Prints the outcome, and then opens the schema registry if no topic of the source is still linked. */
 async function finish(
-  world: LinkWorld,
-  given: LinkGiven,
+  world: LinkCliContext,
+  given: LinkCommandOptions,
   destination: Cluster,
   { result, notes, ...outcome }: Outcome,
 ): Promise<void> {
@@ -265,13 +274,13 @@ async function finish(
     })),
     ...result.notLinked.map((topic) => ({ topic, message: 'in the source, but never linked' })),
     ...Array.from(result.skippedGroups, ([group, why]) =>
-      general(`the offsets of group ${group} were not copied: ${why}`),
+      remarkWithoutTopic(`the offsets of group ${group} were not copied: ${why}`),
     ),
     ...remarksOf(problems, 'warning'),
     ...notes,
   ]
   const offsets = groups === 0 ? '' : ` with the offsets of ${plural(groups, 'group')}`
-  await print(world, given, { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished }, [
+  await printLinkResult(world, given, { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished }, [
     promoted.length === 0
       ? ''
       : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
@@ -288,9 +297,9 @@ async function finish(
     [...result.promoted, ...result.alreadyPromoted].map((link) => link.sourceClusterId),
   )) {
     const scope = { destination, sourceClusterId }
-    if (!(await holdsRegistry(scope))) continue
+    if (!(await isRegistryInImportMode(scope))) continue
     if ((await topicPhases(scope)).isFinished) {
-      await releaseRegistry(world, given, scope)
+      await endRegistryImportMode(world, given, scope)
       world.say('the schema registry of this cluster now accepts new schemas')
     } else {
       world.say("other topics are still linked, so producers must keep using the source's schema registry")

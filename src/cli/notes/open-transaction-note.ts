@@ -1,10 +1,10 @@
 // The note with which `topic describe` and `group describe` point to an open transaction.
 
-import type { HeldPartition } from '../../client/transactions/held-partitions.ts'
+import type { LsoBlockedPartition } from '../../client/transactions/held-partitions.ts'
 import { plural } from '../terminal/amounts.ts'
 
 /** Returns a one-line note about partitions that an open transaction holds back, or no line if none is known. */
-export function heldBackNote(held: readonly HeldPartition[] | null, listCommand: string): string[] {
+export function openTransactionNote(held: readonly LsoBlockedPartition[] | null, listCommand: string): string[] {
   const [first, ...others] = held ?? []
   if (first === undefined) return []
   const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''

@@ -1,8 +1,8 @@
 // Parses the cluster options, such as the peer list `1@127.0.0.1:9192,2@127.0.0.1:9193`.
 
 import type { ClusterPeer } from '../../server/cluster-options.ts'
-import { usage } from '../../base/failure.ts'
-import type { Gathered, Given } from './gather.ts'
+import { usageError } from '../../base/failure.ts'
+import type { MergedSettings, SettingValue } from './gather.ts'
 import { parseAddress } from '../../base/given-values.ts'
 import type { StartCluster } from './start.ts'
 
@@ -14,9 +14,9 @@ export const RAFT_PORT = 9192
  */
 export function parseCluster(
   { nodeId, kafkaHost }: { readonly nodeId: number | undefined; readonly kafkaHost: string },
-  gathered: Gathered,
+  gathered: MergedSettings,
 ): StartCluster | undefined {
-  const given = (key: string): Given | undefined => {
+  const given = (key: string): SettingValue | undefined => {
     const found = gathered.get(key)
     return found === undefined || found.text.trim() === '' ? undefined : found
   }
@@ -31,7 +31,7 @@ export function parseCluster(
   const listed = peers?.find((peer) => peer.nodeId === (nodeId ?? (join ? undefined : 1)))
   const own = raft ?? advertisedRaft ?? listed ?? (join && { host: kafkaHost, port: RAFT_PORT })
   if (own === undefined && peersGiven !== undefined) {
-    throw usage(
+    throw usageError(
       `${peersGiven.place}: this node has id ${nodeId ?? 1}, which is not in the list; ` +
         `add it as ${nodeId ?? 1}@host:port, or give one of the listed ids with --node-id`,
     )
@@ -39,7 +39,7 @@ export function parseCluster(
   if (own === undefined) {
     const needless = secretFile ?? lostDirectory
     if (needless === undefined) return undefined
-    throw usage(
+    throw usageError(
       `${needless.place}: applies only to a cluster; found one with --peers ${nodeId ?? 1}@host:port,…, ` +
         'join one with --join host:port, or let other nodes join this one with --raft host:port',
     )
@@ -54,14 +54,14 @@ export function parseCluster(
   }
 }
 
-export function parsePeers({ text, place }: Given): ClusterPeer[] {
+export function parsePeers({ text, place }: SettingValue): ClusterPeer[] {
   return text
     .split(',')
     .map((part) => part.trim())
     .map((part) => {
       const match = /^(\d{1,10})@(.+)$/.exec(part)
       if (match === null) {
-        throw usage(`${place}: "${part}" is not a valid peer; give a comma-separated list of id@host:port`)
+        throw usageError(`${place}: "${part}" is not a valid peer; give a comma-separated list of id@host:port`)
       }
       return { nodeId: Number(match[1]), ...parseAddress(match[2] ?? '', place) }
     })

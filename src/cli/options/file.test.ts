@@ -8,7 +8,7 @@ import { nodeEnv } from '../../env/node/node-env.ts'
 import { Failure } from '../../base/failure.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { type ConfigFile, readConfigFile } from './file.ts'
-import { gather } from './gather.ts'
+import { mergeSettings } from './gather.ts'
 import { type StartOptions, startOptions } from './start.ts'
 
 const folder = temporaryFolder('file')
@@ -19,7 +19,7 @@ async function read(name: string, content: string | Uint8Array): Promise<ConfigF
 }
 
 const optionsOf = (file: ConfigFile): StartOptions =>
-  startOptions(gather({ flags: {}, sets: [], environment: {}, file }))
+  startOptions(mergeSettings({ flags: {}, sets: [], environment: {}, file }))
 
 async function refused(name: string, content: string | Uint8Array, message: RegExp): Promise<void> {
   const options = read(name, content).then(optionsOf)

@@ -1,11 +1,11 @@
 // Merges a node's settings from all sources: flags override the environment, which overrides the file. Unset settings keep their
 // defaults. An unknown name, or a value that is invalid or would have no effect, is rejected with the reason and its source.
 
-import { findKafkaOnly } from '../../base/config/kafka-configs.ts'
+import { findKafkaOnlyConfig } from '../../base/config/kafka-configs.ts'
 import { parseConfig } from '../../base/config/parse.ts'
-import { usage } from '../../base/failure.ts'
-import { nearest } from '../../base/nearest.ts'
-import { looksLikeName } from '../../base/redaction.ts'
+import { usageError } from '../../base/failure.ts'
+import { nearestName } from '../../base/nearest.ts'
+import { looksLikeConfigName } from '../../base/redaction.ts'
 import {
   CONFIG_ENVIRONMENT,
   ENVIRONMENT_PREFIX,
@@ -18,16 +18,16 @@ import {
   settings,
 } from './options.ts'
 
-export interface Given {
+export interface SettingValue {
   readonly text: string
   /** Where it was set, for messages: `--node-id`, `CHRONIK_NODE_ID`, `chronik.toml: node.id`. */
   readonly place: string
 }
 
 /** The explicitly set values, keyed by setting. */
-export type Gathered = ReadonlyMap<string, Given>
+export type MergedSettings = ReadonlyMap<string, SettingValue>
 
-export interface Sources {
+export interface SettingSources {
   /** The raw values of each flag, keyed by flag name (`--kafka`). */
   readonly flags: Readonly<Record<string, readonly string[]>>
   /** `--set key=value`, as given. */
@@ -38,10 +38,10 @@ export interface Sources {
 }
 
 /** Merges and validates the settings. Throws a usage error (exit code 2) for the first invalid one. */
-export function gather(sources: Sources): Gathered {
+export function mergeSettings(sources: SettingSources): MergedSettings {
   const fromFlags = gatherFlags(sources)
   const layers = [
-    sources.file === undefined ? new Map<string, Given>() : gatherFile(sources.file),
+    sources.file === undefined ? new Map<string, SettingValue>() : gatherFile(sources.file),
     gatherEnvironment(sources.environment),
     fromFlags,
   ]
@@ -50,32 +50,32 @@ export function gather(sources: Sources): Gathered {
   return merged
 }
 
-function gatherFlags({ flags, sets }: Sources): Map<string, Given> {
-  const found = new Map<string, Given>()
+function gatherFlags({ flags, sets }: SettingSources): Map<string, SettingValue> {
+  const found = new Map<string, SettingValue>()
   for (const { key, flag } of settings) {
     const values = flag === undefined ? undefined : flags[flag.name]
     if (flag === undefined || values === undefined || values.length === 0) continue
-    if (values.length > 1 && !flag.repeatable) throw usage(`${flag.name} is given twice`)
+    if (values.length > 1 && !flag.repeatable) throw usageError(`${flag.name} is given twice`)
     found.set(key, { text: values.join(','), place: flag.name })
   }
   for (const pair of sets) {
     const at = pair.indexOf('=')
     const key = pair.slice(0, Math.max(0, at))
-    if (!looksLikeName(key)) {
+    if (!looksLikeConfigName(key)) {
       // Quote only the name, because the rest may be a password.
       const [name = ''] = /^[\w.-]*/.exec(pair) ?? []
-      throw usage(`--set${findSetting(name) ? ` ${name}` : ''}: give it as name=value`)
+      throw usageError(`--set${findSetting(name) ? ` ${name}` : ''}: give it as name=value`)
     }
     if (findSetting(key) === undefined) throw unknown(`--set ${key}`, key, [...settingByKey.keys()])
     const before = found.get(key)
-    if (before !== undefined) throw usage(`${key} is given twice, by ${before.place} and --set`)
+    if (before !== undefined) throw usageError(`${key} is given twice, by ${before.place} and --set`)
     found.set(key, { text: pair.slice(at + 1), place: `--set ${key}` })
   }
   return found
 }
 
 /** Matches the variables that Kubernetes injects into every pod for a service named chronik or chronik-…. */
-const ofKubernetes = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/
+const KUBERNETES_SERVICE_VARIABLE = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/
 
 /** CHRONIK_ variables that are not node settings: the config file's path, and those with which other commands find a cluster. */
 const notSettings = [
@@ -87,8 +87,8 @@ const notSettings = [
   'CHRONIK_PROFILES',
 ]
 
-function gatherEnvironment(environment: Sources['environment']): Map<string, Given> {
-  const found = new Map<string, Given>()
+function gatherEnvironment(environment: SettingSources['environment']): Map<string, SettingValue> {
+  const found = new Map<string, SettingValue>()
   for (const [name, text] of Object.entries(environment)) {
     if (!name.startsWith(ENVIRONMENT_PREFIX) || text === undefined) continue
     if (notSettings.includes(name)) continue
@@ -97,18 +97,18 @@ function gatherEnvironment(environment: Sources['environment']): Map<string, Giv
       found.set(setting.key, { text, place: name })
       continue
     }
-    if (ofKubernetes.test(name)) continue
+    if (KUBERNETES_SERVICE_VARIABLE.test(name)) continue
     const meant = settings.find(({ key }) => environmentName(key) === name)
     if (meant !== undefined) {
-      throw usage(`unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`)
+      throw usageError(`unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`)
     }
     throw unknown(`environment variable ${name}`, name, [...settingByEnvironment.keys(), CONFIG_ENVIRONMENT])
   }
   return found
 }
 
-function gatherFile(file: { readonly name: string; readonly content: unknown }): Map<string, Given> {
-  const found = new Map<string, Given>()
+function gatherFile(file: { readonly name: string; readonly content: unknown }): Map<string, SettingValue> {
+  const found = new Map<string, SettingValue>()
   for (const [key, value] of flatten(file.name, file.content)) {
     if (findSetting(key) === undefined) {
       throw unknown(`${file.name}: ${key}`, key, [...settingByKey.keys()])
@@ -120,7 +120,7 @@ function gatherFile(file: { readonly name: string; readonly content: unknown }):
 
 /** Nested tables become dotted names: `[log.retention]` with `ms` is `log.retention.ms`. */
 function* flatten(fileName: string, value: unknown, prefix = ''): Generator<readonly [key: string, value: unknown]> {
-  if (typeof value !== 'object' || value === null) throw usage(`${fileName}: not a table`)
+  if (typeof value !== 'object' || value === null) throw usageError(`${fileName}: not a table`)
   for (const [name, inner] of Object.entries(value)) {
     const key = `${prefix}${name}`
     const isTable = Object.prototype.toString.call(inner) === '[object Object]'
@@ -135,15 +135,15 @@ function textOf(value: unknown, place: string): string {
     return String(value)
   }
   if (Array.isArray(value)) return value.map((item: unknown) => textOf(item, place)).join(',')
-  throw usage(`${place}: give it as text, a number, true or false, or a list`)
+  throw usageError(`${place}: give it as text, a number, true or false, or a list`)
 }
 
-function validate(key: string, { text, place }: Given): void {
+function validate(key: string, { text, place }: SettingValue): void {
   const parsed = parseConfig(key, definitionOf(key), text)
   if (parsed.ok) return
   // Drop the key from the message if `place` already names it. Flags and variables have other names, so they keep it.
   const named = place.endsWith(key) ? parsed.message.replace(` for configuration ${key}`, '') : parsed.message
-  throw usage(`${place}: ${named}`)
+  throw usageError(`${place}: ${named}`)
 }
 
 function definitionOf(key: string): Setting['definition'] {
@@ -153,9 +153,9 @@ function definitionOf(key: string): Setting['definition'] {
 }
 
 function unknown(place: string, name: string, known: readonly string[]): Error {
-  const absent = findKafkaOnly(name)
-  if (absent !== undefined) return usage(`${place}: this setting is not supported: ${absent.why}`)
-  const near = nearest(name, known)
+  const absent = findKafkaOnlyConfig(name)
+  if (absent !== undefined) return usageError(`${place}: this setting is not supported: ${absent.why}`)
+  const near = nearestName(name, known)
   const hint = near === undefined ? 'docs/reference/configuration.md lists all' : `did you mean ${near}?`
-  return usage(`${place}: there is no such setting; ${hint}`)
+  return usageError(`${place}: there is no such setting; ${hint}`)
 }

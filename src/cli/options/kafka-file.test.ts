@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { validateBrokerConfigs } from '../../base/config/validate.ts'
-import { fromKafka } from './kafka-file.ts'
+import { translateServerProperties } from './kafka-file.ts'
 
 /** Parses these server.properties lines, and throws unless a node would start with them. */
 function read(lines: Readonly<Record<string, string>>) {
   const properties = Object.entries(lines).map(([name, text], i) => ({ name, text, line: i + 1 }))
-  const file = fromKafka(properties, 'server.properties')
+  const file = translateServerProperties(properties, 'server.properties')
   assert.equal(validateBrokerConfigs(Object.entries(file.content)), undefined)
   return file
 }

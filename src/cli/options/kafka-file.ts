@@ -1,17 +1,17 @@
 // Converts Kafka's server.properties into node settings. Each line is accepted, translated, or reported with the reason why it is
 // ignored. Startup is refused if ignoring a line would weaken protection.
 
-import { findKafkaOnly } from '../../base/config/kafka-configs.ts'
-import { soundsLikeSecurity } from '../../base/config/kafka-security-configs.ts'
-import { listenerConfigName } from '../../base/config/listener-configs.ts'
-import { usage } from '../../base/failure.ts'
+import { findKafkaOnlyConfig } from '../../base/config/kafka-configs.ts'
+import { looksLikeSecurityConfig } from '../../base/config/kafka-security-configs.ts'
+import { parseListenerConfigName } from '../../base/config/listener-configs.ts'
+import { usageError } from '../../base/failure.ts'
 import { editDistance } from '../../base/nearest.ts'
-import { looksLikeName } from '../../base/redaction.ts'
-import { isLenient, settleLenient } from './lenient-settings.ts'
+import { looksLikeConfigName } from '../../base/redaction.ts'
+import { isLenientSetting, applyLenientSettings } from './lenient-settings.ts'
 import { findSetting, settingByKey } from './options.ts'
 import type { Property } from './properties.ts'
 
-export interface KafkaFile {
+export interface TranslatedServerProperties {
   /** The accepted values, keyed by setting name. */
   readonly content: Readonly<Record<string, string>>
   /** The ignored lines with their reasons, to be printed after the file's name. */
@@ -23,7 +23,7 @@ const TYPOS_MAX = 2
 const NO_SUCH_SETTING = 'neither Kafka 4.4 nor this node has such a setting'
 
 /** Throws a usage error (exit code 2) for a line that must not be ignored. `name` is the file's name. */
-export function fromKafka(properties: readonly Property[], name: string): KafkaFile {
+export function translateServerProperties(properties: readonly Property[], name: string): TranslatedServerProperties {
   const given = new Map(properties.map((one) => [one.name, one.text.trim()]))
   const notes = new Notes()
   const content = new Map<string, string>()
@@ -32,7 +32,7 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
     const { name: key, line } = one
     const text = one.text.trim()
     const other = otherMeaning[key]
-    if (!looksLikeName(key)) {
+    if (!looksLikeConfigName(key)) {
       // Report only the line number, because the line may be part of a password or key meant to continue the previous line.
       notes.add(`line ${line}`, 'it is not name=value; a value continues only after a backslash')
     } else if (properties.findLast((later) => later.name === key) !== one) {
@@ -45,7 +45,7 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
     else if (findSetting(key) !== undefined) content.set(key, text)
     else leaveOut(key, text, name, notes)
   }
-  for (const [key, why] of settleLenient(content)) notes.add(key, why)
+  for (const [key, why] of applyLenientSettings(content)) notes.add(key, why)
   translateNames(given, content)
   translateListeners(given, content)
   translateQuorum(given, content, name)
@@ -54,7 +54,8 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
 }
 
 /** Whether an empty value means "none" rather than the default, as for a listener's override or the enabled SASL mechanisms. */
-const meansNone = (key: string): boolean => key === 'sasl.enabled.mechanisms' || listenerConfigName(key) !== undefined
+const meansNone = (key: string): boolean =>
+  key === 'sasl.enabled.mechanisms' || parseListenerConfigName(key) !== undefined
 
 /** Settings that exist in both Kafka and Chronik but with different meanings, so their values are not carried over. */
 const otherMeaning: Readonly<Record<string, string>> = {
@@ -75,7 +76,7 @@ class Notes {
 }
 
 /** Kafka settings that need no note, because they are translated below or hold for every node. */
-const spokenFor: ReadonlySet<string> = new Set([
+const handledElsewhere: ReadonlySet<string> = new Set([
   'broker.id',
   'log.dir',
   'process.roles',
@@ -86,24 +87,24 @@ const spokenFor: ReadonlySet<string> = new Set([
 ])
 
 function leaveOut(key: string, text: string, file: string, notes: Notes): void {
-  if (spokenFor.has(key)) return
-  const absent = findKafkaOnly(key)
+  if (handledElsewhere.has(key)) return
+  const absent = findKafkaOnlyConfig(key)
   if (absent !== undefined) {
     const { only, harmless, why } = absent
     if (only === undefined ? harmless?.test(text) === false : text !== only) {
       // Do not quote the value, which may contain passwords.
-      throw usage(`${file}: ${key} can not be enforced: ${why}. Remove that line to start the node`)
+      throw usageError(`${file}: ${key} can not be enforced: ${why}. Remove that line to start the node`)
     }
     if (only === undefined) notes.add(key, why)
     return
   }
-  if (isLenient(key)) return notes.add(key, NO_SUCH_SETTING)
+  if (isLenientSetting(key)) return notes.add(key, NO_SUCH_SETTING)
   const meant = [...settingByKey.keys()].find((one) => editDistance(one, key) <= TYPOS_MAX)
   if (meant !== undefined) {
-    throw usage(`${file}: ${key}: there is no such setting; did you mean ${meant}?`)
+    throw usageError(`${file}: ${key}: there is no such setting; did you mean ${meant}?`)
   }
-  if (soundsLikeSecurity(key)) {
-    throw usage(
+  if (looksLikeSecurityConfig(key)) {
+    throw usageError(
       `${file}: ${key} looks like a security setting, and this node does not know it, so it would not be enforced; ` +
         'correct the name (docs/reference/configuration.md lists all), or remove the line',
     )
@@ -165,7 +166,7 @@ function translateQuorum(given: Given, content: Map<string, string>, file: strin
   const servers = listOf(given.get('controller.quorum.bootstrap.servers'))
   if (voters.length > 0 || servers.length < 2) return
   const example = servers.map((server, i) => `${i + 1}@${server}`).join(',')
-  throw usage(
+  throw usageError(
     `${file}: controller.quorum.bootstrap.servers has no node ids; ` +
       `add this line, with the id of each node, to the config file of every node: peers=${example}`,
   )

@@ -13,19 +13,19 @@ const PREFIXES = [
 
 const BUILT_IN_ASSIGNOR = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range|Simple)Assignor$/
 
-export function isLenient(key: string): boolean {
+export function isLenientSetting(key: string): boolean {
   return PREFIXES.some((prefix) => key.startsWith(prefix))
 }
 
 /** Translates the lenient settings of `content`, and deletes those that can't be applied. Returns the reasons, by setting. */
-export function settleLenient(content: Map<string, string>): Map<string, string> {
+export function applyLenientSettings(content: Map<string, string>): Map<string, string> {
   const skipped = new Map<string, string>()
   const skip = (key: string, problem: string): void => {
     content.delete(key)
     skipped.set(key, `${problem}; the default is used`)
   }
   for (const [key, given] of content) {
-    const definition = isLenient(key) ? findSetting(key)?.definition : undefined
+    const definition = isLenientSetting(key) ? findSetting(key)?.definition : undefined
     if (definition === undefined) continue
     const text = translated(key, given)
     const parsed = parseConfig(key, definition, text)

@@ -1,16 +1,16 @@
 // Parses listeners, given as `NAME://host:port` or `host:port`, and their advertised addresses.
 
-import { isWildcard } from '../../base/hosts.ts'
-import { usage } from '../../base/failure.ts'
+import { isWildcardAddress } from '../../base/hosts.ts'
+import { usageError } from '../../base/failure.ts'
 import { type Address, splitAddress } from '../../base/given-values.ts'
 import {
   SECURITY_PROTOCOLS,
   type SecurityProtocol,
-  promisesSecurity,
+  listenerNameImpliesSecurity,
   securityProtocolOf,
 } from '../../security/security-protocol.ts'
-import { askForAddress } from '../start/container.ts'
-import type { Given } from './gather.ts'
+import { advertisedListenerRequiredText } from '../start/container.ts'
+import type { SettingValue } from './gather.ts'
 
 export interface Listener extends Address {
   readonly name: string
@@ -29,9 +29,9 @@ export const DEFAULT_LISTENER = 'PLAINTEXT'
  * user who started a container. `hasSecuritySettings` is true if the node has TLS or SASL settings.
  */
 export function parseListeners(
-  listeners: Given,
-  advertised: Given | undefined,
-  protocolMap?: Given,
+  listeners: SettingValue,
+  advertised: SettingValue | undefined,
+  protocolMap?: SettingValue,
   inContainer = false,
   hasSecuritySettings = false,
 ): Listener[] {
@@ -41,14 +41,16 @@ export function parseListeners(
   const told = advertised === undefined ? new Map<string, Partial<Address>>() : parseNamed(advertised)
   for (const name of told.keys()) {
     if (bound.has(name)) continue
-    throw usage(`${advertised?.place}: there is no listener ${name}; the listeners are ${[...bound.keys()].join(', ')}`)
+    throw usageError(
+      `${advertised?.place}: there is no listener ${name}; the listeners are ${[...bound.keys()].join(', ')}`,
+    )
   }
   return [...bound].map(([name, { host, port }]) => {
-    if (port === undefined) throw usage(`${listeners.place}: listener ${name} has no port`)
+    if (port === undefined) throw usageError(`${listeners.place}: listener ${name} has no port`)
     const advertisement = told.get(name)
-    if (isWildcard(advertisement?.host ?? host)) {
-      if (inContainer) throw usage(askForAddress({ name, port }))
-      throw usage(
+    if (isWildcardAddress(advertisement?.host ?? host)) {
+      if (inContainer) throw usageError(advertisedListenerRequiredText({ name, port }))
+      throw usageError(
         `listener ${name} is bound to ${host}, which clients cannot connect to: ` +
           `set an advertised address with --advertised-kafka ${name}://host:port`,
       )
@@ -57,7 +59,7 @@ export function parseListeners(
     const securityProtocol = protocols.get(name) ?? securityProtocolOf(name) ?? 'PLAINTEXT'
     return {
       name,
-      ...(securityProtocol === 'PLAINTEXT' && !promisesSecurity(name) ? {} : { securityProtocol }),
+      ...(securityProtocol === 'PLAINTEXT' && !listenerNameImpliesSecurity(name) ? {} : { securityProtocol }),
       host,
       port,
       ...(advertisement?.host === undefined ? {} : { advertisedHost: advertisement.host }),
@@ -76,35 +78,35 @@ function checkMapped(
   if (unmapped === undefined) return
   const soundsSecure = names.some((name) => /SSL|TLS|SASL|SECUR|SCRAM|OAUTH/.test(name.replace(/(IN|UN)SECUR/, '')))
   if (!hasSecuritySettings && protocols.size === 0 && !soundsSecure) return
-  throw usage(
+  throw usageError(
     `listener ${unmapped} has no security protocol; add ${unmapped}:PROTOCOL to listener.security.protocol.map, ` +
       `with one of ${SECURITY_PROTOCOLS.join(', ')}`,
   )
 }
 
 /** Parses `listener.security.protocol.map`. Kafka's files also map controller listeners, which do not exist here. */
-function parseProtocols(given: Given | undefined): ReadonlyMap<string, SecurityProtocol> {
+function parseProtocols(given: SettingValue | undefined): ReadonlyMap<string, SecurityProtocol> {
   const pairs = (given?.text ?? '').split(',').filter((pair) => pair.trim() !== '')
   return new Map(
     pairs.map((pair) => {
       const [name = '', text = ''] = pair.split(':')
       const protocol = securityProtocolOf(text)
       if (protocol !== undefined) return [name.trim().toUpperCase(), protocol]
-      throw usage(
+      throw usageError(
         `${given?.place}: "${pair.trim()}" names no protocol; write NAME:PROTOCOL with ${SECURITY_PROTOCOLS.join(', ')}`,
       )
     }),
   )
 }
 
-function parseNamed({ text, place }: Given): Map<string, { host: string; port: number | undefined }> {
+function parseNamed({ text, place }: SettingValue): Map<string, { host: string; port: number | undefined }> {
   const found = new Map<string, { host: string; port: number | undefined }>()
   for (const part of text.split(',').map((item) => item.trim())) {
     const match = /^(?:([^:/]*):\/\/)?(.*)$/.exec(part)
     const name = (match?.[1] ?? DEFAULT_LISTENER).toUpperCase()
-    if (!/^[A-Z][A-Z0-9_-]*$/.test(name)) throw usage(`${place}: "${name}" is not a valid listener name`)
+    if (!/^[A-Z][A-Z0-9_-]*$/.test(name)) throw usageError(`${place}: "${name}" is not a valid listener name`)
     if (found.has(name)) {
-      throw usage(`${place}: two listeners are named ${name}; give each a name, NAME://host:port`)
+      throw usageError(`${place}: two listeners are named ${name}; give each a name, NAME://host:port`)
     }
     found.set(name, splitAddress(match?.[2] ?? '', place))
   }

@@ -4,13 +4,14 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { parse } from 'smol-toml'
 import { Failure } from '../../base/failure.ts'
-import { gather, type Sources } from './gather.ts'
+import { mergeSettings, type SettingSources } from './gather.ts'
 import { startOptions } from './start.ts'
 import { settings } from './options.ts'
 
-const given = (some: Partial<Sources>) => gather({ flags: {}, sets: [], environment: {}, file: undefined, ...some })
-const start = (some: Partial<Sources>) => startOptions(given(some))
-const toml = (text: string): Partial<Sources> => ({ file: { name: 'chronik.toml', content: parse(text) } })
+const given = (some: Partial<SettingSources>) =>
+  mergeSettings({ flags: {}, sets: [], environment: {}, file: undefined, ...some })
+const start = (some: Partial<SettingSources>) => startOptions(given(some))
+const toml = (text: string): Partial<SettingSources> => ({ file: { name: 'chronik.toml', content: parse(text) } })
 const listeners = (kafka: string[], advertised: string[] = []) =>
   start({ flags: { '--kafka': kafka, '--advertised-kafka': advertised } }).listeners
 

@@ -2,7 +2,7 @@
 // The config file, environment variables, flags, help and docs/reference/configuration.md are all derived from it.
 
 import { allBrokerConfigs } from '../../base/config/broker-configs.ts'
-import { listenerConfigName } from '../../base/config/listener-configs.ts'
+import { parseListenerConfigName } from '../../base/config/listener-configs.ts'
 import {
   type AnyConfigDefinition,
   type ConfigTable,
@@ -207,7 +207,7 @@ export const settingByKey: ReadonlyMap<string, Setting> = new Map(settings.map((
 
 /** Looks up a setting by key, including per-listener keys such as `listener.name.lan.ssl.client.auth`. */
 export function findSetting(key: string): Setting | undefined {
-  const ofListener = listenerConfigName(key)
+  const ofListener = parseListenerConfigName(key)
   if (ofListener === undefined) return settingByKey.get(key)
   const common = settingByKey.get(ofListener.config)
   return common && { ...common, key, flag: undefined, environment: environmentName(key) }

@@ -7,7 +7,7 @@ import { Failure } from '../../base/failure.ts'
 /** Reads a secret file and reports whether it is world-readable. Throws DiskError. */
 export type SecretReader = (path: string) => Promise<{ readonly text: string; readonly worldReadable: boolean }>
 
-export interface SecretWorld {
+export interface SecretFileContext {
   readonly readSecret: SecretReader
   /** Prints a message for the user at the terminal. */
   readonly say: (text: string) => void
@@ -46,7 +46,7 @@ const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: 
   `${content} > ${shellWord(path)}`
 
 /** Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and warns if it is world-readable. */
-export async function readSecret(given: string, kind: SecretKind, world: SecretWorld): Promise<string> {
+export async function readSecret(given: string, kind: SecretKind, world: SecretFileContext): Promise<string> {
   const path = world.absolute(given)
   const { text, worldReadable } = await world.readSecret(path).catch((error: unknown) => {
     if (!(error instanceof DiskError)) throw error
@@ -63,7 +63,7 @@ export async function readSecret(given: string, kind: SecretKind, world: SecretW
 /** Reads `name:password` from a file. Throws like `readSecret`. */
 export async function readUser(
   given: string,
-  world: SecretWorld,
+  world: SecretFileContext,
 ): Promise<{ readonly name: string; readonly password: string }> {
   const text = await readSecret(given, FIRST_USER, world)
   const at = text.indexOf(':')

@@ -5,17 +5,17 @@ import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
 import { withoutSecrets } from '../../base/redaction.ts'
 import { readCommandConfig } from '../connect/command-config.ts'
-import { fromKafka } from './kafka-file.ts'
-import { gather, type Sources } from './gather.ts'
+import { translateServerProperties } from './kafka-file.ts'
+import { mergeSettings, type SettingSources } from './gather.ts'
 import { startOptions } from './start.ts'
 import { runProgram } from '../program.ts'
 import { parseProperties } from './properties.ts'
-import { tomlIn } from './toml-file.ts'
+import { parseTomlFile } from './toml-file.ts'
 
 const SECURITY = 'org.apache.kafka.common.security'
-const kafkaFile = (text: string) => ({ name: 'file', ...fromKafka(parseProperties(text), 'file') })
-const optionsOf = (sources: Partial<Sources>) =>
-  startOptions(gather({ flags: {}, sets: [], environment: {}, file: undefined, ...sources }))
+const kafkaFile = (text: string) => ({ name: 'file', ...translateServerProperties(parseProperties(text), 'file') })
+const optionsOf = (sources: Partial<SettingSources>) =>
+  startOptions(mergeSettings({ flags: {}, sets: [], environment: {}, file: undefined, ...sources }))
 
 test('per-listener and per-mechanism settings come from every source', async () => {
   for (const [name, variable, value] of [
@@ -28,7 +28,7 @@ test('per-listener and per-mechanism settings come from every source', async () 
       { sets: [`${key}=${value}`] },
       { environment: { [`CHRONIK_LISTENER_NAME_SASL_SSL_${variable}`]: value } },
       { file: kafkaFile(`${key}=${value}`) },
-      { file: { name: 'toml', content: await tomlIn('toml', `${key} = "${value}"`) } },
+      { file: { name: 'toml', content: await parseTomlFile('toml', `${key} = "${value}"`) } },
     ]) {
       assert.deepEqual(optionsOf(sources).config, { [key]: value })
     }
@@ -106,7 +106,7 @@ test('no message quotes a secret', async (t) => {
       '[ssl.key]\npassword = hunter2',
       'ssl.key.password = 01hunter2',
       `${url} = https://me:hunter2@id/keys`,
-    ].map((text) => () => tomlIn('f', text)),
+    ].map((text) => () => parseTomlFile('f', text)),
     ...[
       'ssl.key.password:hunter2',
       'ssl.key.password hunter2=',

@@ -1,6 +1,6 @@
 // Warns of security settings that are valid but probably mistakes.
 
-import { superusersIn } from '../../base/config/superusers.ts'
+import { parseSuperusers } from '../../base/config/superusers.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { SecretReader } from './secret.ts'
 import { shellWord } from '../terminal/shell-words.ts'
@@ -14,7 +14,7 @@ export async function securityWarnings(
   read: SecretReader,
 ): Promise<string[]> {
   const warnings: string[] = []
-  const superusers = superusersIn(config['super.users'] ?? '')
+  const superusers = parseSuperusers(config['super.users'] ?? '')
   if (superusers.length > 0 && !config['authorizer.class.name']) {
     warnings.push(
       'super.users is set, but authorizer.class.name is not: ACLs are off, and every client may do everything',

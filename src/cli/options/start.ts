@@ -1,12 +1,12 @@
 // Converts the merged settings into the options that a node starts with.
 
-import { startConfigDefinition } from '../../base/config/listener-configs.ts'
+import { staticConfigDefinition } from '../../base/config/listener-configs.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
 import type { LogLevel } from '../../env/env.ts'
 import type { ClusterOptions } from '../../server/cluster-options.ts'
 import type { ChronikOptions } from '../../server/options.ts'
-import { usage } from '../../base/failure.ts'
-import type { Gathered, Given } from './gather.ts'
+import { usageError } from '../../base/failure.ts'
+import type { MergedSettings, SettingValue } from './gather.ts'
 import { type Address, parseAddress } from '../../base/given-values.ts'
 import { type Listener, parseListeners } from './listeners.ts'
 import { parseCluster } from './cluster.ts'
@@ -77,16 +77,16 @@ const heldElsewhere = [
 ]
 
 /** `inContainer` words listener errors for a user who started a container; see `parseListeners`. */
-export function startOptions(gathered: Gathered, inContainer = false): StartOptions {
-  const of = (key: string): Given => gathered.get(key) ?? defaultOf(key)
+export function startOptions(gathered: MergedSettings, inContainer = false): StartOptions {
+  const of = (key: string): SettingValue => gathered.get(key) ?? defaultOf(key)
   const portBase = Number(of('port.base').text)
-  const based = (key: string, port: number): Given =>
+  const based = (key: string, port: number): SettingValue =>
     gathered.has(key) || portBase === 0 ? of(key) : { text: `127.0.0.1:${port}`, place: of('port.base').place }
   const http = based('http', portBase + 1)
   const dataDir = of('log.dirs')
-  if (dataDir.text === '') throw usage(`${dataDir.place}: the path is empty`)
+  if (dataDir.text === '') throw usageError(`${dataDir.place}: the path is empty`)
   const configs = [...gathered]
-    .filter(([key]) => startConfigDefinition(key) !== undefined && !heldElsewhere.includes(key))
+    .filter(([key]) => staticConfigDefinition(key) !== undefined && !heldElsewhere.includes(key))
     .map(([key, { text }]) => [key, text])
   const listeners = parseListeners(
     based('listeners', portBase),
@@ -117,17 +117,17 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
   }
 }
 
-function parseShards({ text, place }: Given): number | 'auto' {
+function parseShards({ text, place }: SettingValue): number | 'auto' {
   if (text === 'auto') return text
   if (/^[1-9]\d*$/.test(text) && Number(text) <= MEMBERS_MAX) return Number(text)
-  throw usage(`${place}: give a number from 1 to ${MEMBERS_MAX}, or auto`)
+  throw usageError(`${place}: give a number from 1 to ${MEMBERS_MAX}, or auto`)
 }
 
 /** Whether the key is a TLS or SASL setting of the Kafka listeners. The HTTP port's own TLS settings do not count. */
 const isListenerSecurity = (key: string): boolean =>
   /(^|\.)(ssl|sasl)\./.test(key) && !key.startsWith('listener.name.http.')
 
-function defaultOf(key: string): Given {
+function defaultOf(key: string): SettingValue {
   const setting = settingByKey.get(key)
   if (setting === undefined) throw new Error(`${key} is no setting`)
   return { text: setting.definition.defaultText, place: `the default of ${key}` }

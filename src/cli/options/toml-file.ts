@@ -1,23 +1,23 @@
 // Reads TOML files. Syntax errors are reported with their line and a suggested fix.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { looksLikeName, shownValue } from '../../base/redaction.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { looksLikeConfigName, redactedConfigValue } from '../../base/redaction.ts'
 import { findSetting } from './options.ts'
-import { withWholeNames } from './toml-names.ts'
+import { quoteDottedKeys } from './toml-names.ts'
 
 const BYTES_MAX = 1024 * 1024
 /** The start of the parser's error for a key that is defined twice or is a prefix of other keys. */
 const REPEATED = 'trying to redefine'
 
 /** Parses `text` as TOML. Throws a usage error with the position of any syntax error. */
-export async function tomlIn(path: string, text: string): Promise<unknown> {
+export async function parseTomlFile(path: string, text: string): Promise<unknown> {
   const { parse, TomlError } = await import('smol-toml')
   try {
     return parse(text)
   } catch (error) {
     if (!(error instanceof TomlError)) throw error
-    const whole = withWholeNames(text)
+    const whole = quoteDottedKeys(text)
     let last = error
     if (whole !== undefined) {
       try {
@@ -29,7 +29,7 @@ export async function tomlIn(path: string, text: string): Promise<unknown> {
       }
     }
     const line = text.split('\n')[last.line - 1] ?? ''
-    throw usage(`${path}:${last.line}:${last.column}: ${why(firstLine(last.message), line)}`)
+    throw usageError(`${path}:${last.line}:${last.column}: ${why(firstLine(last.message), line)}`)
   }
 }
 
@@ -38,11 +38,11 @@ const isRepeated = ({ message }: Error): boolean => firstLine(message).startsWit
 /** Returns the parser's message, or a suggested fix if one can be derived from the line. */
 function why(message: string, line: string): string {
   const [, name = '', value = ''] = /^\s*([^=#]+?)\s*=\s*(.*?)\s*$/.exec(line) ?? []
-  const key = looksLikeName(name) ? name : 'name'
+  const key = looksLikeConfigName(name) ? name : 'name'
   if (message.startsWith(REPEATED)) return `${key === name ? key : 'this name'} is given twice`
   // Hide the value if the name is unknown or only the tail of a dotted name, because it may be a password.
   const isSecret = (findSetting(name)?.definition.type ?? 'password') === 'password'
-  const shown = isSecret ? 'the value' : shownValue(value)
+  const shown = isSecret ? 'the value' : redactedConfigValue(value)
   const bare = isSecret ? '…' : shown.replaceAll(/^["'“”„‘’]+|["'“”„‘’]+$/g, '')
   if (message === 'invalid value' && value !== '' && bare !== '') {
     return `${shown} is not valid TOML; put text in straight quotes: ${key} = '${bare}'`
@@ -60,7 +60,7 @@ export async function readBytes(path: string, disk: Disk): Promise<Uint8Array> {
     const file = await disk.open(path, 'read')
     try {
       const bytes = await file.size()
-      if (bytes > BYTES_MAX) throw usage(`${path}: too large for a configuration file (${bytes} bytes)`)
+      if (bytes > BYTES_MAX) throw usageError(`${path}: too large for a configuration file (${bytes} bytes)`)
       const content = new Uint8Array(bytes)
       return content.subarray(0, await file.read(content, 0))
     } finally {
@@ -68,7 +68,7 @@ export async function readBytes(path: string, disk: Disk): Promise<Uint8Array> {
     }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    if (error.code === 'ENOENT') throw usage(`${path}: there is no such file`)
+    if (error.code === 'ENOENT') throw usageError(`${path}: there is no such file`)
     throw new Failure(`can't read the configuration file: ${error.message}`, { cause: error })
   }
 }

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { parse, stringify } from 'smol-toml'
-import { withWholeNames } from './toml-names.ts'
+import { quoteDottedKeys } from './toml-names.ts'
 
 const read = (text: string): unknown => {
-  const whole = withWholeNames(text)
+  const whole = quoteDottedKeys(text)
   return whole === undefined ? undefined : structuredClone(parse(whole))
 }
 
@@ -37,9 +37,9 @@ d = { e = [1, 2] }
 
 test('line numbers are preserved, and text that is not a list of keys is left to the parser', () => {
   const text = '# first\n\n[a]\nb = 1\r\n# x\nc = [\n2]\n'
-  assert.equal(withWholeNames(text)?.split('\n').length, text.split('\n').length)
+  assert.equal(quoteDottedKeys(text)?.split('\n').length, text.split('\n').length)
   for (const wrong of ['[[a]]\nb = 1', 'a', '= 1', 'a b = 1', '[a\nb = 1', '"a\nb" = 1']) {
-    assert.equal(withWholeNames(wrong), undefined, wrong)
+    assert.equal(quoteDottedKeys(wrong), undefined, wrong)
   }
 })
 

@@ -3,7 +3,7 @@
 // accepts.
 
 /** Returns undefined if the text is not a sequence of keys, tables and values. The parser then reports the error. */
-export function withWholeNames(text: string): string | undefined {
+export function quoteDottedKeys(text: string): string | undefined {
   let table = ''
   let written = ''
   for (let at = 0; at < text.length;) {

@@ -2,7 +2,7 @@
 
 import { Failure } from '../../base/failure.ts'
 
-export interface Row {
+export interface CsvRow {
   /** The line on which the row begins, counted from 1. */
   readonly line: number
   readonly cells: readonly string[]
@@ -11,7 +11,7 @@ export interface Row {
 /** A quoted cell may contain line breaks. One that grows to this many characters is assumed to be an unclosed quote. */
 const CELL_LENGTH_MAX = 16 * 1024 * 1024
 
-export class CsvRows {
+export class CsvParser {
   readonly #delimiter: string
   #cells: string[] = []
   /** The text so far of a quoted cell that continues on the next line. */
@@ -24,7 +24,7 @@ export class CsvRows {
   }
 
   /** Returns the row that ends on this line (counted from 1), or undefined inside a quoted cell. Throws `Failure`. */
-  push(text: string, line: number): Row | undefined {
+  push(text: string, line: number): CsvRow | undefined {
     if (this.#open === undefined) this.#line = line
     if (this.#open === undefined && !text.includes('"')) {
       return { line, cells: text.split(this.#delimiter).map((cell) => cell.trim()) }

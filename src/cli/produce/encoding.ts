@@ -1,18 +1,18 @@
 // `chronik produce --schema`: encodes the JSON or CSV of keys and values with registered schemas, and puts the schema id before them.
 
-import { Failure, usage } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
 import type { RecordInput, RecordResult } from '../../schemas/records/batches.ts'
 import { isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
-import type { AdminAccess } from '../connect/admin-client.ts'
-import type { AccessOptions } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { AdminConnectionOptions } from '../connect/admin-client.ts'
+import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
 import type { InputEncoder, InputFormat } from './record-input.ts'
 import type { InputRecord } from '../record-text.ts'
 import { RecordSchemas, type SubjectSchema } from '../schema/record-schemas.ts'
 
-export interface EncodingOptions extends AccessOptions, AdminAccess {
+export interface EncodingOptions extends KafkaConnectionOptions, AdminConnectionOptions {
   readonly schema?: string
   readonly schemaVersion?: string
   readonly message?: string
@@ -44,7 +44,7 @@ export class ProduceEncoding implements InputEncoder {
     this.#kind = kind
   }
 
-  static async open(world: DataWorld, given: EncodingOptions, kind: InputFormat['kind']): Promise<ProduceEncoding> {
+  static async open(world: CliContext, given: EncodingOptions, kind: InputFormat['kind']): Promise<ProduceEncoding> {
     const schemas = await RecordSchemas.open(world, given)
     const targets: Target[] = []
     for (const [part, prefix, subject, version = 'latest', message] of [
@@ -52,13 +52,13 @@ export class ProduceEncoding implements InputEncoder {
       ['value', '--', given.schema, given.schemaVersion, given.message],
     ] as const) {
       if (subject === undefined) continue
-      if (subject === '') throw usage(`${prefix}schema is empty`)
+      if (subject === '') throw usageError(`${prefix}schema is empty`)
       const schema = await schemas.bySubject(
         subject,
-        version === 'latest' ? version : wholeNumber(version, `${prefix}schema-version`, 1),
+        version === 'latest' ? version : parseWholeNumber(version, `${prefix}schema-version`, 1),
       )
       if (message !== undefined && schema.type !== 'PROTOBUF') {
-        throw usage(`${prefix}message is for Protobuf, but the type of ${subject} is ${schema.type}`)
+        throw usageError(`${prefix}message is for Protobuf, but the type of ${subject} is ${schema.type}`)
       }
       if (given.quiet !== true) {
         world.say(`encoding ${part}s with ${subject} version ${schema.version}, id ${schema.id}`)

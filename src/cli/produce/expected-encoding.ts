@@ -8,9 +8,9 @@ import { ClientError, KafkaError, RequestError } from '../../client/client-error
 import type { Cluster } from '../../client/cluster.ts'
 import { sampleOfNewest } from '../../client/consumer/newest-sample.ts'
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
-import { type FramedRecord, isFramed, type RecordPart } from '../../schemas/records/decoder.ts'
+import { type FramedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import type { FormatOptions } from '../format-options.ts'
 import { registryOfCluster } from '../schema/cluster-registry.ts'
 import { subjectSegment } from '../schema/registry-client.ts'
@@ -21,8 +21,8 @@ const LOOKUP_MS_MAX = 2000
 const SCHEMA_OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--key-schema', value: '--schema' }
 
 /** Returns a function to call with each record. It warns at most once for keys and once for values. */
-export async function mismatchWarning(
-  world: DataWorld,
+export async function createEncodingMismatchWarner(
+  world: CliContext,
   cluster: Cluster,
   given: EncodingOptions & FormatOptions,
   topic: string,
@@ -45,7 +45,7 @@ export async function mismatchWarning(
     for (const [part, advice] of pending) {
       const bytes = record[part]
       if (bytes === null || plainTextOf(bytes) === undefined) continue
-      if (isFramed({ ...record, headers: record.headers ?? [] }, part)) continue
+      if (hasSchemaIdFraming({ ...record, headers: record.headers ?? [] }, part)) continue
       pending.delete(part)
       world.say(
         `warning: sending ${part}s as plain text, which consumers may fail on: ${advice}, or --${part}-format string if text is meant`,
@@ -59,7 +59,7 @@ function noEvidence(error: unknown): never[] {
   throw error
 }
 
-async function subjectsOf(world: DataWorld, given: EncodingOptions, topic: string): Promise<string[]> {
+async function subjectsOf(world: CliContext, given: EncodingOptions, topic: string): Promise<string[]> {
   const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` })
   return (await registry?.get(`/subjects?subjectPrefix=${subjectSegment(`${topic}-`)}`)) ?? []
 }
@@ -77,7 +77,7 @@ function adviceFor(
     if (bytes === null) continue
     const isBinary = plainTextOf(bytes) === undefined
     const options = [
-      ...(isFramed(record, part) ? [`${option} SUBJECT`] : []),
+      ...(hasSchemaIdFraming(record, part) ? [`${option} SUBJECT`] : []),
       ...(isBinary ? formatsOfSize(bytes.length) : []).map((format) => `--${part}-format ${format}`),
     ]
     if (options.length > 0) return `the newest ${part}s of ${topic} are encoded; add ${options.join(' or ')}`

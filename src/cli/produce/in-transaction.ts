@@ -9,7 +9,7 @@ import { untilMarkersWritten } from '../../client/transactions/open-transactions
 import { TransactionError } from '../../client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import type { InputFormat } from './record-input.ts'
 import { InputSender } from './input-sender.ts'
 
@@ -38,7 +38,7 @@ const BYTES_PER_MS = 1000
 const STOPPED = 'stopped before the commit'
 
 export async function produceInTransaction(
-  world: DataWorld,
+  world: CliContext,
   cluster: Cluster,
   format: InputFormat,
   plan: TransactionPlan,
@@ -47,7 +47,7 @@ export async function produceInTransaction(
 }
 
 class TransactionRun {
-  readonly #world: DataWorld
+  readonly #world: CliContext
   readonly #cluster: Cluster
   readonly #format: InputFormat
   readonly #plan: TransactionPlan
@@ -59,7 +59,7 @@ class TransactionRun {
   readonly #cancelled = Promise.withResolvers<never>()
   #stoppedAtMs: number | undefined
 
-  constructor(world: DataWorld, cluster: Cluster, format: InputFormat, plan: TransactionPlan) {
+  constructor(world: CliContext, cluster: Cluster, format: InputFormat, plan: TransactionPlan) {
     this.#world = world
     this.#cluster = cluster
     this.#format = format

@@ -1,31 +1,31 @@
 // Reads the input of `chronik produce`, passes its records to a producer, shows progress, and counts the outcomes.
 
 import { Failure } from '../../base/failure.ts'
-import { type Produced, ProduceError } from '../../client/producer/produce-batch.ts'
+import { type ProducedRecordMetadata, ProduceError } from '../../client/producer/produce-batch.ts'
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import { type InputFormat, inputRecords } from './record-input.ts'
-import type { Remark } from './table-records.ts'
+import type { InputNoteSink } from './table-records.ts'
 
 interface RecordSink {
   whenRoom(): Promise<void>
-  send(record: ProducerRecord): Promise<Produced>
+  send(record: ProducerRecord): Promise<ProducedRecordMetadata>
 }
 
 export class InputSender {
   readonly tally = new Tally()
-  readonly #world: DataWorld
+  readonly #world: CliContext
   readonly #format: InputFormat
   readonly #quiet: boolean
-  readonly #reading: Reading
+  readonly #reading: InputReader
   readonly #progress: Progress
 
-  constructor(world: DataWorld, format: InputFormat, quiet: boolean) {
+  constructor(world: CliContext, format: InputFormat, quiet: boolean) {
     this.#world = world
     this.#format = format
     this.#quiet = quiet
-    this.#reading = new Reading(world)
+    this.#reading = new InputReader(world)
     this.#progress = new Progress(world, quiet)
   }
 
@@ -45,7 +45,7 @@ export class InputSender {
     if (world.inputIsTerminal && !this.#quiet) {
       world.say(`each line becomes a record in ${this.#format.topic}; press Ctrl-D to finish`)
     }
-    const remark: Remark = (text, kind) => {
+    const remark: InputNoteSink = (text, kind) => {
       if (kind === 'warning') world.say(`warning: ${text}`)
       else if (!this.#quiet) world.say(text)
     }
@@ -81,8 +81,8 @@ export class InputSender {
 }
 
 /** Validates the whole input file, so that an invalid line fails the command before anything is written. */
-export async function checkInputFile(world: DataWorld, format: InputFormat, quiet: boolean): Promise<void> {
-  const reading = new Reading(world)
+export async function checkInputFile(world: CliContext, format: InputFormat, quiet: boolean): Promise<void> {
+  const reading = new InputReader(world)
   const progress = new Progress(world, quiet)
   try {
     for await (const _ of inputRecords(reading.chunks(), format)) {
@@ -97,15 +97,15 @@ export async function checkInputFile(world: DataWorld, format: InputFormat, quie
 }
 
 /** Reads the input and tracks how much of it has been read. */
-class Reading {
-  readonly #world: DataWorld
+class InputReader {
+  readonly #world: CliContext
   #bytes = 0
   /** True if reading was stopped early, as by Ctrl-C. */
   stopped = false
   /** True once the whole input has been read. */
   ended = false
 
-  constructor(world: DataWorld) {
+  constructor(world: CliContext) {
     this.#world = world
   }
 
@@ -128,11 +128,11 @@ const PROGRESS_MS = 500
 
 /** Prints a progress line periodically. */
 class Progress {
-  readonly #world: DataWorld
+  readonly #world: CliContext
   readonly #quiet: boolean
   #nextMs: number
 
-  constructor(world: DataWorld, quiet: boolean) {
+  constructor(world: CliContext, quiet: boolean) {
     this.#world = world
     this.#quiet = quiet || world.progress === undefined
     this.#nextMs = world.env.clock.monotonicMs() + PROGRESS_MS

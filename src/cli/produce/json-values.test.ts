@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { type JsonText, JsonValues } from './json-values.ts'
+import { type JsonText, JsonObjectSplitter } from './json-values.ts'
 
 function cut(text: string): JsonText[] {
-  const values = new JsonValues()
+  const values = new JsonObjectSplitter()
   const found = text.split('\n').flatMap((line, i) => (line.trim() === '' ? [] : values.take(line.trim(), i + 1)))
   values.end()
   return found

@@ -10,7 +10,7 @@ export interface JsonText {
 
 const LENGTH_MAX = 64 * 1024 * 1024
 
-export class JsonValues {
+export class JsonObjectSplitter {
   /** Whether each line is one object, so that a malformed line does not swallow others. Undefined until the first line decides. */
   #byLine: boolean | undefined
   /** True while inside a top-level array. */

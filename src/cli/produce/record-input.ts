@@ -3,14 +3,14 @@
 
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
 import { Failure } from '../../base/failure.ts'
-import { type JsonText, JsonValues } from './json-values.ts'
+import { type JsonText, JsonObjectSplitter } from './json-values.ts'
 import { linesOf } from './lines.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
-import { type InputRecord, recordFromJson, withFormats, withLine } from '../record-text.ts'
-import { type Remark, type TableFormat, TableRecords } from './table-records.ts'
-import { converted, notText, TextConverter, textFrom } from '../text-encoding.ts'
+import { type InputRecord, recordFromJson, applyPrimitiveFormats, withLineNumber } from '../record-text.ts'
+import { type InputNoteSink, type CsvInputFormat, CsvRecordReader } from './table-records.ts'
+import { convertToUtf8, invalidTextMessage, TextConverter, decodeValidUtf8 } from '../text-encoding.ts'
 
-export interface InputFormat extends TableFormat {
+export interface InputFormat extends CsvInputFormat {
   /** The input's structure: JSON objects or a CSV table. Undefined means plain lines. */
   readonly kind: 'json' | 'csv' | undefined
   /** Separates the key from the value in a plain line. If undefined, records have no key. */
@@ -47,7 +47,7 @@ interface LineReader {
 export async function* inputRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
-  about: { readonly isCut?: () => boolean; readonly remark?: Remark } = {},
+  about: { readonly isCut?: () => boolean; readonly remark?: InputNoteSink } = {},
 ): AsyncGenerator<readonly ProducerRecord[]> {
   for await (const records of parsedRecords(input, format, about)) {
     if (format.encoder === undefined) yield records
@@ -58,13 +58,13 @@ export async function* inputRecords(
 async function* parsedRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
-  about: { readonly isCut?: () => boolean; readonly remark?: Remark },
+  about: { readonly isCut?: () => boolean; readonly remark?: InputNoteSink },
 ): AsyncGenerator<readonly InputRecord[]> {
   const { isCut, remark = () => undefined } = about
   const isPlain = format.kind === undefined && !format.trim
   const converter = new TextConverter(format.encoding)
   const reader: LineReader = isPlain ? new PlainLines(format, remark) : new TextLines(format, converter, remark)
-  for await (const lines of linesOf(isPlain ? input : converted(input, converter), isCut)) {
+  for await (const lines of linesOf(isPlain ? input : convertToUtf8(input, converter), isCut)) {
     const records: ProducerRecord[] = []
     try {
       // Push one by one instead of spreading, because a line may be an array of a million objects.
@@ -79,32 +79,32 @@ async function* parsedRecords(
 }
 
 /** Whether no input can be invalid in this format. Otherwise an input file is validated before anything is sent. */
-export function takesAnything({ kind, keySeparator, trim }: InputFormat): boolean {
+export function acceptsAnyInput({ kind, keySeparator, trim }: InputFormat): boolean {
   return kind === undefined && !trim && keySeparator === undefined
 }
 
 class PlainLines implements LineReader {
   readonly #format: InputFormat
-  readonly #remark: Remark
+  readonly #remark: InputNoteSink
   #line = 0
   #remarked = false
 
-  constructor(format: InputFormat, remark: Remark) {
+  constructor(format: InputFormat, remark: InputNoteSink) {
     this.#format = format
     this.#remark = remark
   }
 
   take(bytes: Uint8Array): readonly ProducerRecord[] {
     this.#line++
-    if (!this.#remarked) this.#look(bytes)
-    return [withFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
+    if (!this.#remarked) this.#noteTextMarkers(bytes)
+    return [applyPrimitiveFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
   }
 
   end(): readonly ProducerRecord[] {
     return []
   }
 
-  #look(bytes: Uint8Array): void {
+  #noteTextMarkers(bytes: Uint8Array): void {
     const mark = this.#line === 1 ? markOf(bytes) : undefined
     const end = bytes.at(-1) === CARRIAGE_RETURN ? 'ends with a carriage return' : undefined
     const seen = mark ?? end
@@ -123,17 +123,17 @@ function markOf([first, second, third]: Uint8Array): string | undefined {
 class TextLines implements LineReader {
   readonly #format: InputFormat
   readonly #converter: TextConverter
-  readonly #table: TableRecords | undefined
-  readonly #remark: Remark
-  readonly #json = new JsonValues()
+  readonly #table: CsvRecordReader | undefined
+  readonly #remark: InputNoteSink
+  readonly #json = new JsonObjectSplitter()
   #line = 0
   readonly #remarked = new Set<string>()
 
-  constructor(format: InputFormat, converter: TextConverter, remark: Remark) {
+  constructor(format: InputFormat, converter: TextConverter, remark: InputNoteSink) {
     this.#format = format
     this.#converter = converter
     this.#remark = remark
-    this.#table = format.kind === 'csv' ? new TableRecords(format, remark) : undefined
+    this.#table = format.kind === 'csv' ? new CsvRecordReader(format, remark) : undefined
   }
 
   end(): readonly ProducerRecord[] {
@@ -142,9 +142,9 @@ class TextLines implements LineReader {
   }
 
   take(bytes: Uint8Array): readonly ProducerRecord[] {
-    const text = textFrom(bytes)
+    const text = decodeValidUtf8(bytes)
     if (text === undefined) {
-      throw new Failure(`line ${this.#line + 1}: ${notText(bytes, this.#converter.encoding)}`)
+      throw new Failure(`line ${this.#line + 1}: ${invalidTextMessage(bytes, this.#converter.encoding)}`)
     }
     // Some programs end lines with a carriage return alone.
     if (bytes.includes(CARRIAGE_RETURN)) {
@@ -155,7 +155,7 @@ class TextLines implements LineReader {
   }
 
   #fromJson({ text, line }: JsonText): ProducerRecord {
-    const record = withLine(recordFromJson(text, line, this.#format), line, this.#format)
+    const record = withLineNumber(recordFromJson(text, line, this.#format), line, this.#format)
     const { timestampMs = 0, partition } = record
     const once = (subject: string, remark: string, kind?: 'warning'): void => {
       if (!this.#remarked.has(subject)) this.#remark(`line ${line}: ${remark}`, kind)
@@ -191,7 +191,7 @@ class TextLines implements LineReader {
     }
     const record = recordFromBytes(Buffer.from(untrimmed), this.#line, this.#format)
     const parts = { key: trimmed(record.key), value: trimmed(record.value) }
-    return [withFormats({ ...record, ...parts }, this.#line, this.#format)]
+    return [applyPrimitiveFormats({ ...record, ...parts }, this.#line, this.#format)]
   }
 }
 

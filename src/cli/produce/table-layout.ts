@@ -2,29 +2,29 @@
 // a record, so whatever can be read in two ways is refused, with the line and the option that settles it.
 
 import { Failure } from '../../base/failure.ts'
-import type { Row } from './csv.ts'
+import type { CsvRow } from './csv.ts'
 
 /** The maximum number of title rows. More rows above a header are probably data. */
 const TITLE_ROWS_MAX = 3
 
-const filled = ({ cells }: Row): readonly string[] => cells.filter((cell) => cell !== '')
-export const isBlank = ({ cells }: Row): boolean => cells.every((cell) => cell === '')
+const filled = ({ cells }: CsvRow): readonly string[] => cells.filter((cell) => cell !== '')
+export const isBlankRow = ({ cells }: CsvRow): boolean => cells.every((cell) => cell === '')
 
 /** A comment, or the fence of a Markdown code block. */
-const isComment = ({ cells }: Row): boolean => cells.length === 1 && /^(# |```)/.test(cells[0]!)
+const isComment = ({ cells }: CsvRow): boolean => cells.length === 1 && /^(# |```)/.test(cells[0]!)
 
 /** Also matches dates, times and currency amounts. */
 const isNumeric = (cell: string): boolean => /^[^\p{L}\d]*\d[^\p{L}]*$/u.test(cell)
 
 /** The columns that hold only numbers, up to the first empty row after the data. */
-export function numericColumns(rows: readonly Row[]): readonly number[] {
+export function numericColumns(rows: readonly CsvRow[]): readonly number[] {
   const data = rows.slice(
     Math.max(
       0,
-      rows.findIndex((row) => !isBlank(row)),
+      rows.findIndex((row) => !isBlankRow(row)),
     ),
   )
-  const end = data.findIndex(isBlank)
+  const end = data.findIndex(isBlankRow)
   const block = (end < 0 ? data : data.slice(0, end)).filter((row) => !isSum(row))
   return (block[0]?.cells ?? []).flatMap((_, i) => {
     const cells = block.map((row) => row.cells[i] ?? '').filter((cell) => cell !== '')
@@ -33,27 +33,27 @@ export function numericColumns(rows: readonly Row[]): readonly number[] {
 }
 
 /** Whether the row has only text, including in columns that otherwise hold numbers. */
-const namesNumbers = (row: Row, numeric: readonly number[]): boolean =>
+const namesNumbers = (row: CsvRow, numeric: readonly number[]): boolean =>
   numeric.length > 0 && numeric.every((i) => (row.cells[i] ?? '') !== '') && !filled(row).some(isNumeric)
 
 /**
  * Throws `Failure` if another row could be the header. `isProse` tells whether a row's commas are followed by spaces, as in `Initech,
  * Inc.`.
  */
-export function checkHeader(header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): void {
+export function checkHeader(header: CsvRow, rows: readonly CsvRow[], isProse: (row: CsvRow) => boolean): void {
   const at = rows.indexOf(header)
   const below = rows.slice(at + 1)
-  const title = rows.slice(0, at).filter((row) => !isBlank(row))
+  const title = rows.slice(0, at).filter((row) => !isBlankRow(row))
   if (title[0] !== undefined && !isTitle(title, header, rows, isProse)) {
     throw ambiguous(title[0], header)
   }
-  const next = below.find((row) => !isBlank(row))
-  const uncommented = below.find((row) => !isBlank(row) && !isComment(row))
+  const next = below.find((row) => !isBlankRow(row))
+  const uncommented = below.find((row) => !isBlankRow(row) && !isComment(row))
   if (isComment(header) && uncommented !== undefined) throw ambiguous(header, uncommented)
   if (next === undefined || filled(next).some(isNumeric)) return
   // The header may itself be a title that has as many cells as the table below it.
   const rest = below.slice(below.indexOf(next) + 1)
-  const isSetOff = next !== below[0] && rest[0] !== undefined && !isBlank(rest[0])
+  const isSetOff = next !== below[0] && rest[0] !== undefined && !isBlankRow(rest[0])
   const isFull = filled(next).length >= filled(header).length
   const isTyped = namesNumbers(next, numericColumns(rest))
   if ((isSetOff && isFull) || (isProse(header) && !isProse(next) && isTyped)) {
@@ -61,9 +61,14 @@ export function checkHeader(header: Row, rows: readonly Row[], isProse: (row: Ro
   }
 }
 
-function isTitle(title: readonly Row[], header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): boolean {
+function isTitle(
+  title: readonly CsvRow[],
+  header: CsvRow,
+  rows: readonly CsvRow[],
+  isProse: (row: CsvRow) => boolean,
+): boolean {
   const at = rows.indexOf(header)
-  const body = rows.slice(at + 1).filter((row) => !isBlank(row))
+  const body = rows.slice(at + 1).filter((row) => !isBlankRow(row))
   if (body.filter(({ cells }) => cells.length > 1).length * 2 <= body.length) return false
   const wide = title.filter((row) => filled(row).length > 1 && !isProse(row))
   if (title.length > TITLE_ROWS_MAX || wide.length > 1) return false
@@ -71,50 +76,50 @@ function isTitle(title: readonly Row[], header: Row, rows: readonly Row[], isPro
   const isPadded = title.every(({ cells }) => cells.length >= header.cells.length)
   if (!isPadded && isProse(header)) return false
   return (
-    isBlank(rows[at - 1]!) || namesNumbers(header, numericColumns(body)) || (isPadded && filled(header).length >= 3)
+    isBlankRow(rows[at - 1]!) || namesNumbers(header, numericColumns(body)) || (isPadded && filled(header).length >= 3)
   )
 }
 
-function ambiguous(first: Row, second: Row): Failure {
+function ambiguous(first: CsvRow, second: CsvRow): Failure {
   const quoting =
     filled(second).length > filled(first).length && first.cells.length > 1
       ? ' (then name every column, and quote values that contain the delimiter)'
       : ''
   return new Failure(
-    `line ${second.line}: the header is ambiguous. If line ${first.line} (${shown(first)}) is the header, add --header-line ` +
-      `${first.line}${quoting}. If line ${second.line} (${shown(second)}) is, add --header-line ${second.line}, ` +
+    `line ${second.line}: the header is ambiguous. If line ${first.line} (${csvRowPreview(first)}) is the header, add --header-line ` +
+      `${first.line}${quoting}. If line ${second.line} (${csvRowPreview(second)}) is, add --header-line ${second.line}, ` +
       `which skips the lines above it`,
   )
 }
 
-export const shown = (row: Row): string => JSON.stringify(filled(row).join(' | ').slice(0, 40))
+export const csvRowPreview = (row: CsvRow): string => JSON.stringify(filled(row).join(' | ').slice(0, 40))
 
 const SUM = /^(grand |sub-?)?(totals?|sum|summe|gesamt|insgesamt|somme|suma|totale|totaal|summa|итого|合计|合計):?$/i
 
-const isSum = (row: Row): boolean => row.cells.includes('') && SUM.test(filled(row)[0] ?? '')
+const isSum = (row: CsvRow): boolean => row.cells.includes('') && SUM.test(filled(row)[0] ?? '')
 
 /** Whether `row` looks like units (`kg`, `EUR`) below the header: mostly empty, without digits, and followed by a full row. */
-export function areUnits(row: Row, next: Row): boolean {
+export function isUnitsRow(row: CsvRow, next: CsvRow): boolean {
   const units = filled(row)
   return units.every((cell) => !/\d/.test(cell)) && units.length * 2 <= filled(next).length
 }
 
 export interface TableShape {
-  readonly header: Row
+  readonly header: CsvRow
   readonly numeric: readonly number[]
 }
 
 /** Throws `Failure` if the table may have ended before this row. `afterGap` is true if an empty row separates it from earlier data. */
-export function checkIsData(row: Row, shape: TableShape, afterGap: boolean): void {
+export function checkIsDataRow(row: CsvRow, shape: TableShape, afterGap: boolean): void {
   const doubt = doubtAbout(row, shape, afterGap)
   if (doubt === undefined) return
   throw new Failure(
-    `line ${row.line}: the end of the table is ambiguous: ${shown(row)} ${doubt}. ` +
+    `line ${row.line}: the end of the table is ambiguous: ${csvRowPreview(row)} ${doubt}. ` +
       `Add --last-line ${row.line - 1} to stop before it, or --last-line end to send every row`,
   )
 }
 
-function doubtAbout(row: Row, shape: TableShape, afterGap: boolean): string | undefined {
+function doubtAbout(row: CsvRow, shape: TableShape, afterGap: boolean): string | undefined {
   const { header, numeric } = shape
   const [names, cells] = [filled(header), filled(row)]
   if (names.length === cells.length && names.every((name, i) => name === cells[i])) {

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { Failure } from '../../base/failure.ts'
-import { type TableFormat, TableRecords } from './table-records.ts'
+import { type CsvInputFormat, CsvRecordReader } from './table-records.ts'
 
-const FORMAT: TableFormat = {
+const FORMAT: CsvInputFormat = {
   topic: 't',
   partition: undefined,
   headers: [],
@@ -14,9 +14,9 @@ const FORMAT: TableFormat = {
   delimiter: undefined,
 }
 
-function read(text: string, format: Partial<TableFormat> = {}) {
+function read(text: string, format: Partial<CsvInputFormat> = {}) {
   const remarks: string[] = []
-  const table = new TableRecords({ ...FORMAT, ...format }, (remark) => remarks.push(remark))
+  const table = new CsvRecordReader({ ...FORMAT, ...format }, (remark) => remarks.push(remark))
   const taken = text.split('\n').flatMap((line, i) => table.take(line, i + 1))
   const records = [...taken, ...table.end()]
   const values = records.map(({ value }) => Buffer.from(value!).toString())

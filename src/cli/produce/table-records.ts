@@ -2,12 +2,20 @@
 // warning, and ambiguous input is rejected.
 
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
-import { CsvRows, type Row } from './csv.ts'
+import { CsvParser, type CsvRow } from './csv.ts'
 import { Failure } from '../../base/failure.ts'
-import { type RecordDefaults, withFormats } from '../record-text.ts'
-import { areUnits, checkHeader, checkIsData, isBlank, numericColumns, shown, type TableShape } from './table-layout.ts'
+import { type RecordDefaults, applyPrimitiveFormats } from '../record-text.ts'
+import {
+  isUnitsRow,
+  checkHeader,
+  checkIsDataRow,
+  isBlankRow,
+  numericColumns,
+  csvRowPreview,
+  type TableShape,
+} from './table-layout.ts'
 
-export interface TableFormat extends RecordDefaults {
+export interface CsvInputFormat extends RecordDefaults {
   /** The name of the column that holds the record keys. */
   readonly keyColumn: string | undefined
   /** If undefined, the delimiter is detected. */
@@ -19,7 +27,7 @@ export interface TableFormat extends RecordDefaults {
 }
 
 /** Prints a note about the input. A warning means that input was skipped or may be misread, and is printed even with `--quiet`. */
-export type Remark = (text: string, kind?: 'warning') => void
+export type InputNoteSink = (text: string, kind?: 'warning') => void
 
 interface Line {
   readonly line: number
@@ -41,12 +49,12 @@ const LINES_LOOKED_AT = 30
 /** Excel's `sep=;`. */
 const SEPARATOR_LINE = /^"?sep=(.)"?$/i
 
-export class TableRecords {
-  readonly #format: TableFormat
-  readonly #remark: Remark
+export class CsvRecordReader {
+  readonly #format: CsvInputFormat
+  readonly #remark: InputNoteSink
   /** Buffers the first lines until the delimiter and header are known. Undefined afterwards. */
   #head: Line[] | undefined = []
-  #rows = new CsvRows(',')
+  #rows = new CsvParser(',')
   #columns: readonly Column[] = []
   #named: ReadonlySet<number> = new Set()
   #key: Column | undefined
@@ -54,7 +62,7 @@ export class TableRecords {
   /** The last row: none yet, data, or an empty row after data. */
   #previous: 'none' | 'data' | 'gap' = 'none'
 
-  constructor(format: TableFormat, remark: Remark) {
+  constructor(format: CsvInputFormat, remark: InputNoteSink) {
     this.#format = format
     this.#remark = remark
   }
@@ -89,14 +97,14 @@ export class TableRecords {
     this.#key = this.#keyColumn(header)
     const names = this.#columns.map(({ name }) => name).join(', ')
     const at = rows.indexOf(header)
-    for (const row of rows.slice(0, at).filter((one) => !isBlank(one))) {
-      this.#remark(`skipped line ${row.line} as a title: ${shown(row)}`, 'warning')
+    for (const row of rows.slice(0, at).filter((one) => !isBlankRow(one))) {
+      this.#remark(`skipped line ${row.line} as a title: ${csvRowPreview(row)}`, 'warning')
     }
     this.#remark(`line ${header.line} is the header: ${names}`)
     const below = rows.slice(at + 1)
     this.#shape = { header, numeric: numericColumns(below) }
-    const [first, second] = below.filter((row) => !isBlank(row))
-    if (first !== undefined && second !== undefined && areUnits(first, second)) {
+    const [first, second] = below.filter((row) => !isBlankRow(row))
+    if (first !== undefined && second !== undefined && isUnitsRow(first, second)) {
       this.#remark(`line ${first.line} looks like a row of units, but is sent as a record`, 'warning')
     }
     return this.#recordsOf(below)
@@ -106,11 +114,11 @@ export class TableRecords {
     let rows = this.#read(lines, delimiter)
     let header = headerOf(rows)
     const above = rows.slice(0, header && rows.indexOf(header))
-    const isColumn = above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlank(row))
+    const isColumn = above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlankRow(row))
     // A single column of numbers like 1,50 must not be read as a two-column table with a title.
     const isDecimal = delimiter === ',' && isColumn && header?.cells.every((cell) => /^\d+$/.test(cell))
     // In a single column, a value may end with what looks like a delimiter.
-    const isSingle = this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlank)
+    const isSingle = this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlankRow)
     if (isDecimal === true || isSingle) {
       rows = this.#read(lines, NO_DELIMITER)
       header = headerOf(rows)
@@ -118,7 +126,7 @@ export class TableRecords {
     if (header === undefined) return { header, rows }
     if (isData(header)) {
       throw new Failure(
-        `line ${header.line}: expected column names, but found ${shown(header)}; ` +
+        `line ${header.line}: expected column names, but found ${csvRowPreview(header)}; ` +
           "add a header line, or give the header's line number with --header-line",
       )
     }
@@ -136,16 +144,16 @@ export class TableRecords {
     const isOpen = (lines[0]?.text.split('"').length ?? 1) % 2 === 0
     const rows = this.#read(lines, isOneColumn && !isOpen ? NO_DELIMITER : delimiter)
     const [header] = rows
-    if (header !== undefined && !isBlank(header)) return { header, rows }
+    if (header !== undefined && !isBlankRow(header)) return { header, rows }
     throw new Failure(`--header-line: line ${line} is empty or beyond the end of the input`)
   }
 
   #read(lines: readonly Line[], delimiter: string) {
-    this.#rows = new CsvRows(delimiter)
+    this.#rows = new CsvParser(delimiter)
     return lines.flatMap(({ text, line }) => this.#rows.push(text, line) ?? [])
   }
 
-  #keyColumn({ line }: Row): Column | undefined {
+  #keyColumn({ line }: CsvRow): Column | undefined {
     const { keyColumn } = this.#format
     if (keyColumn === undefined) return undefined
     const wanted = keyColumn.trim()
@@ -157,22 +165,22 @@ export class TableRecords {
     throw new Failure(`--key-column: there is no column ${keyColumn}; the header in line ${line} has ${names}`)
   }
 
-  #recordsOf(rows: readonly (Row | undefined)[]): readonly ProducerRecord[] {
+  #recordsOf(rows: readonly (CsvRow | undefined)[]): readonly ProducerRecord[] {
     return rows.flatMap((row) => {
       if (row === undefined) return []
-      if (isBlank(row)) {
+      if (isBlankRow(row)) {
         if (this.#previous === 'data') this.#previous = 'gap'
         return []
       }
       if (this.#format.lastLine === undefined && this.#shape !== undefined) {
-        checkIsData(row, this.#shape, this.#previous === 'gap')
+        checkIsDataRow(row, this.#shape, this.#previous === 'gap')
       }
       this.#previous = 'data'
-      return [withFormats(this.#recordOf(row), row.line, this.#format)]
+      return [applyPrimitiveFormats(this.#recordOf(row), row.line, this.#format)]
     })
   }
 
-  #recordOf(row: Row): ProducerRecord {
+  #recordOf(row: CsvRow): ProducerRecord {
     const { topic, partition, headers } = this.#format
     const stray = strayOf(row, this.#named)
     if (stray !== undefined) throw unnamed(stray)
@@ -208,13 +216,13 @@ function delimiterOf(
 ): readonly [named: boolean, delimiter: string] {
   const named = SEPARATOR_LINE.exec(lines[0]?.text ?? '')?.[1]
   if (given !== undefined || named !== undefined) return [named !== undefined, given ?? named ?? ',']
-  const fits = DELIMITERS.map((delimiter) => ({ delimiter, fit: fitOf(lines, delimiter) }))
+  const fits = DELIMITERS.map((delimiter) => ({ delimiter, fit: delimiterScore(lines, delimiter) }))
   return [false, fits.reduce((best, one) => (one.fit > best.fit ? one : best)).delimiter]
 }
 
 /** Scores a delimiter: the number of lines in rows of the most common width (above one cell), minus the number of other lines. */
-function fitOf(lines: readonly { readonly text: string }[], delimiter: string): number {
-  const rows = new CsvRows(delimiter)
+function delimiterScore(lines: readonly { readonly text: string }[], delimiter: string): number {
+  const rows = new CsvParser(delimiter)
   const counts = new Map<number, number>()
   let others = 0
   for (const [i, { text }] of lines.entries()) {
@@ -241,26 +249,26 @@ function fitOf(lines: readonly { readonly text: string }[], delimiter: string): 
  * The first row that names every column in which something follows. Each row above it is a single cell, or is set off by
  * an empty row. `checkHeader` decides whether those are a title.
  */
-function headerOf(rows: readonly Row[]): Row | undefined {
+function headerOf(rows: readonly CsvRow[]): CsvRow | undefined {
   for (const [i, row] of rows.entries()) {
-    if (isBlank(row)) continue
+    if (isBlankRow(row)) continue
     const named = new Set(row.cells.flatMap((cell, index) => (cell === '' ? [] : [index])))
     const below = rows.slice(i + 1)
     const at = below.findIndex((other) => strayOf(other, named) !== undefined)
     const stray = at < 0 ? undefined : strayOf(below[at]!, named)
     if (stray === undefined) return row
-    if (named.size > 1 && !below.slice(0, at).some(isBlank)) throw unnamed(stray)
+    if (named.size > 1 && !below.slice(0, at).some(isBlankRow)) throw unnamed(stray)
   }
   return undefined
 }
 
 /** Whether a supposed header looks like data. A column may be named 2026 or 38, but rarely the first one, and never 1,50. */
-function isData({ cells }: Row): boolean {
+function isData({ cells }: CsvRow): boolean {
   const names = cells.filter((cell) => cell !== '')
   return /^[\d.,+-]+$/.test(names[0] ?? '') || names.some((name) => /^[+-]?\d+[.,]\d+$/.test(name))
 }
 
-function columnsOf(header: Row): readonly Column[] {
+function columnsOf(header: CsvRow): readonly Column[] {
   const { cells, line } = header
   const columns = cells.flatMap((cell, index) =>
     cell === '' ? [] : [{ name: cell.trim().replaceAll(/\s+/g, ' '), index }],
@@ -280,7 +288,7 @@ interface Stray {
 }
 
 /** Returns the row's first non-empty cell that is in a column without a name. */
-function strayOf({ cells, line }: Row, named: ReadonlySet<number>): Stray | undefined {
+function strayOf({ cells, line }: CsvRow, named: ReadonlySet<number>): Stray | undefined {
   const index = cells.findIndex((cell, i) => cell !== '' && !named.has(i))
   return index < 0 ? undefined : { line, column: index + 1, cell: cells[index]! }
 }

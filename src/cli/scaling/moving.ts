@@ -2,15 +2,20 @@
 
 import type { Command } from 'commander'
 import type { BalanceReport, PartitionFilter } from '../../admin/scaling/scaling-admin.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { positive } from '../../base/given-values.ts'
-import { type AdminAccess, type AdminClient, type AdminWorld, NobodyAnswers } from '../connect/admin-client.ts'
-import { suggested } from '../terminal/suggestion.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parsePositiveNumber } from '../../base/given-values.ts'
+import {
+  type AdminConnectionOptions,
+  type AdminClient,
+  type AdminCliContext,
+  NoNodeAvailable,
+} from '../connect/admin-client.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { progressText, throttleText } from './moves-text.ts'
 import { ProgressReport } from './progress-report.ts'
 
-export interface MovingGiven extends AdminAccess {
+export interface ReassignmentCommandOptions extends AdminConnectionOptions {
   readonly throttle?: string
   readonly wait?: boolean
   readonly waitSeconds?: string
@@ -18,19 +23,20 @@ export interface MovingGiven extends AdminAccess {
   readonly all?: boolean
 }
 
-export function withMovingOptions(command: Command): Command {
+export function addReassignmentOptions(command: Command): Command {
   return command
     .option('--throttle <rate>', 'limit all reassignments to this rate per node and second, such as 50MB; or off')
     .option('--wait-seconds <seconds>', 'maximum time to wait (default: no limit)')
     .option('--json', 'print one JSON object')
 }
 
-export const ALL_HELP = 'list every partition, not only the first 20'
+export const ALL_OPTION_HELP = 'list every partition, not only the first 20'
 
 /** The maximum number of partitions that the HTTP API lists. */
 const LISTED_MAX = 100_000
 
-export const limitOf = ({ all, json }: MovingGiven): number => (all === true || json === true ? LISTED_MAX : 20)
+export const listingLimitOf = ({ all, json }: ReassignmentCommandOptions): number =>
+  all === true || json === true ? LISTED_MAX : 20
 
 const THROTTLE_CONFIG = 'chronik.reassignment.max.bytes.per.second'
 /** The minimum rate in bytes per second. A lower one probably means that the user forgot the unit. */
@@ -45,7 +51,7 @@ export function parseRate(text: string, flag: string): number | null {
   const exponent = prefix === undefined ? 0 : 'KMG'.indexOf(prefix.toUpperCase()) + 1
   const rate = Math.round(Number(amount) * (binary === undefined ? 1000 : 1024) ** exponent)
   if (Number.isSafeInteger(rate) && rate >= THROTTLE_MIN) return rate
-  throw usage(`${flag}: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`)
+  throw usageError(`${flag}: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`)
 }
 
 const POLL_MS = 500
@@ -53,20 +59,20 @@ const POLL_MS = 500
 const UNREACHABLE_MS_MAX = 30_000
 
 /** Applies the throttle and waits for reassignments. The constructor validates the options before anything is changed. */
-export class Moving {
-  readonly #world: AdminWorld
+export class ReassignmentWatcher {
+  readonly #world: AdminCliContext
   readonly #client: AdminClient
-  readonly #given: MovingGiven
+  readonly #given: ReassignmentCommandOptions
   readonly #throttle: number | null | undefined
   readonly #waitMs: number
 
-  constructor(world: AdminWorld, client: AdminClient, given: MovingGiven) {
+  constructor(world: AdminCliContext, client: AdminClient, given: ReassignmentCommandOptions) {
     this.#world = world
     this.#client = client
     this.#given = given
     const { throttle, waitSeconds } = given
     this.#throttle = throttle === undefined ? undefined : parseThrottle(throttle)
-    this.#waitMs = waitSeconds === undefined ? Infinity : positive(waitSeconds, '--wait-seconds') * 1000
+    this.#waitMs = waitSeconds === undefined ? Infinity : parsePositiveNumber(waitSeconds, '--wait-seconds') * 1000
   }
 
   /** Fails a dry run if the ACLs would refuse the real run. Older nodes do not report `deniedOperations`. */
@@ -101,12 +107,12 @@ export class Moving {
     })
   }
 
-  /** Calls `check` every `pauseMs` until it returns undefined. Any text that it returns is shown as progress. */
+  /** Calls `check` every `outageBackoffMs` until it returns undefined. Any text that it returns is shown as progress. */
   async poll(check: () => Promise<string | undefined>, pauseMs = POLL_MS): Promise<void> {
     const { clock, timers } = this.#world.env
     const report = new ProgressReport(this.#world)
     const deadline = new Deadline(clock, this.#waitMs)
-    const see = suggested(this.#world, this.#given, 'cluster reassignments')
+    const see = suggestedCommand(this.#world, this.#given, 'cluster reassignments')
     const silence = new Deadline(clock, UNREACHABLE_MS_MAX)
     try {
       for (;;) {
@@ -127,7 +133,7 @@ export class Moving {
   }
 }
 
-function unreachable(error: unknown): NobodyAnswers {
-  if (error instanceof NobodyAnswers) return error
+function unreachable(error: unknown): NoNodeAvailable {
+  if (error instanceof NoNodeAvailable) return error
   throw error
 }

@@ -1,8 +1,8 @@
 // Shows the progress of a long wait: in one line that is overwritten on a terminal, and in an occasional line elsewhere.
 
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 
-type World = Pick<DataWorld, 'env' | 'say'> & Partial<Pick<DataWorld, 'progress'>>
+type World = Pick<CliContext, 'env' | 'say'> & Partial<Pick<CliContext, 'progress'>>
 
 const LINE_INTERVAL_MS = 10_000
 

@@ -3,9 +3,9 @@
 import { isLoopback } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http-client.ts'
 import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
-import type { AdminAccess } from '../connect/admin-client.ts'
-import { type AccessOptions, commandConfigOf, givenBootstrap } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { AdminConnectionOptions } from '../connect/admin-client.ts'
+import { type KafkaConnectionOptions, commandConfigOf, resolveBootstrapServers } from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
 import { RegistryClient } from './registry-client.ts'
 
 /** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */
@@ -16,13 +16,13 @@ const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
  * another cluster's schema ids would mean other schemas.
  */
 export async function registryOfCluster(
-  world: DataWorld,
-  given: AccessOptions & AdminAccess,
+  world: CliContext,
+  given: KafkaConnectionOptions & AdminConnectionOptions,
 ): Promise<RegistryClient | undefined> {
   const config = await commandConfigOf(world, given)
   const isKnown =
     (given.http ?? world.environment[HTTP_ENVIRONMENT] ?? config?.http) !== undefined ||
-    givenBootstrap(world, given, config).every(
+    resolveBootstrapServers(world, given, config).every(
       ({ host, port }) => isLoopback(host) && DEFAULT_KAFKA_PORTS.includes(port),
     )
   if (!isKnown) return undefined

@@ -9,11 +9,11 @@ import type { RegistryConfig, SubjectVersion } from '../../schema-registry/model
 import { IMPORT_PLAN_ITEMS_MAX, parseConfigBody } from '../../schema-registry/rest/bodies.ts'
 import { entryBytes, referencedSubject } from '../../schema-registry/state/table.ts'
 import { DEFAULT_CONTEXT, parseScope, splitSubject } from '../../schema-registry/subjects.ts'
-import { ImportTable, type ImportOutlook } from './import-table.ts'
+import { ImportTable, type VersionImportStatus } from './import-table.ts'
 import { type RegistryClient, RegistryRefusal, type VersionJson } from './registry-client.ts'
 import { configName, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
 
-export interface Skipped {
+export interface SkippedImportItem {
   /** The subject of a skipped version, or the scope of a skipped config. */
   readonly subject: string
   /** Why the item is skipped. The text includes the name of the version or setting. */
@@ -29,7 +29,7 @@ export interface PlannedImport {
   /** Only the configs that differ from the target's. */
   readonly configs: ReadonlyMap<string, RegistryConfig>
   readonly alreadyPresent: number
-  readonly skipped: readonly Skipped[]
+  readonly skipped: readonly SkippedImportItem[]
   /** Messages about versions that exist in both registries but are soft-deleted in only one. */
   readonly notCopied: readonly string[]
 }
@@ -40,7 +40,7 @@ export const versionName = ({ subject, version, id }: Named): string => `${subje
 
 export const versionKey = ({ subject, version }: Omit<Named, 'id'>): string => `${version} ${subject}`
 
-export const skippedVersion = (one: Named, why: string): Skipped => ({
+export const skippedVersion = (one: Named, why: string): SkippedImportItem => ({
   subject: one.subject,
   id: one.id,
   reason: `${versionName(one)}: ${why}`,
@@ -68,7 +68,7 @@ export async function planImport(
   scope: string,
 ): Promise<PlannedImport> {
   const table = new ImportTable(present.versions, target.timers)
-  const skipped: Skipped[] = [...source.unreadable]
+  const skipped: SkippedImportItem[] = [...source.unreadable]
   const failed = new Set<string>()
   const unreadableHere = new Set(present.unreadable.map(({ subject }) => subject))
   const missing: SubjectVersion[] = []
@@ -78,7 +78,7 @@ export async function planImport(
     const problem = unreadableHere.has(one.subject)
       ? 'its subject is an alias here, or you may not read it'
       : skippedReference(one, failed)
-    const placed: ImportOutlook = problem === undefined ? await table.place(one) : { kind: 'refused', problem }
+    const placed: VersionImportStatus = problem === undefined ? await table.place(one) : { kind: 'refused', problem }
     if (placed.kind === 'missing') missing.push(placed.version)
     else if (placed.kind === 'present') {
       alreadyPresent++
@@ -118,7 +118,7 @@ export async function planImport(
 function changedConfigs(
   source: RegistryContents,
   present: RegistryContents,
-  skipped: Skipped[],
+  skipped: SkippedImportItem[],
 ): Map<string, RegistryConfig> {
   const configs = new Map<string, RegistryConfig>()
   for (const [subject, given] of source.configs) {

@@ -6,7 +6,7 @@ import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import { avroRecord, RegistryClient as Api } from '../../server/testing/registry-client.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import type { AdminWorld } from '../connect/admin-client.ts'
+import type { AdminCliContext } from '../connect/admin-client.ts'
 import { type ImportOptions, importRegistry } from './import-registry.ts'
 import { RegistryClient } from './registry-client.ts'
 
@@ -32,9 +32,9 @@ async function rig(config: Record<string, string> = {}) {
   const api = new Api(cluster)
   const { env } = cluster.client()
   const clientOf = (call: (call: HttpCall) => Promise<HttpAnswer>) => {
-    const world: Partial<AdminWorld> = { env, callHttp: (_, given) => call(given) }
+    const world: Partial<AdminCliContext> = { env, callHttp: (_, given) => call(given) }
     const access = { userInfo: undefined, tls: {}, hints: { address: '', login: '' } }
-    return RegistryClient.at(world as AdminWorld, new URL('http://localhost'), access)
+    return RegistryClient.at(world as AdminCliContext, new URL('http://localhost'), access)
   }
   const faults: { intercept?: (call: HttpCall) => HttpAnswer | undefined } = {}
   const target = clientOf(async (call) => {

@@ -6,7 +6,7 @@ import { plural } from '../terminal/amounts.ts'
 import {
   planImport,
   type PlannedImport,
-  type Skipped,
+  type SkippedImportItem,
   skippedReference,
   skippedVersion,
   versionKey,
@@ -62,7 +62,7 @@ export async function importRegistry(
 
   // In IMPORT mode no client can take an id that is yet to be imported.
   await mode.enter()
-  const refused: Skipped[] = []
+  const refused: SkippedImportItem[] = []
   try {
     await sendPlan(target, plan, refused, options)
     await reserveSkippedIds(target, [...plan.skipped, ...refused], refused)
@@ -82,7 +82,7 @@ export async function importRegistry(
   return { ...result, imported: result.imported - refused.filter(({ id }) => id).length }
 }
 
-const linesOf = (skipped: readonly Skipped[]): string[] => skipped.map(({ reason }) => `  ${reason}`)
+const linesOf = (skipped: readonly SkippedImportItem[]): string[] => skipped.map(({ reason }) => `  ${reason}`)
 
 function refusal({ skipped }: PlannedImport, mode: ImportMode): Failure {
   return new Failure(
@@ -102,7 +102,7 @@ function refusal({ skipped }: PlannedImport, mode: ImportMode): Failure {
 async function sendPlan(
   target: RegistryClient,
   { versions, configs }: PlannedImport,
-  refused: Skipped[],
+  refused: SkippedImportItem[],
   { onProgress }: ImportOptions,
 ): Promise<void> {
   const failed = new Set<string>()
@@ -124,8 +124,8 @@ async function sendPlan(
 /** Reserves the skipped ids, because records that carry one would otherwise be decoded with whichever new schema got that id. */
 async function reserveSkippedIds(
   target: RegistryClient,
-  skipped: readonly Skipped[],
-  refused: Skipped[],
+  skipped: readonly SkippedImportItem[],
+  refused: SkippedImportItem[],
 ): Promise<void> {
   const highest = new Map<string, { readonly subject: string; readonly upTo: number }>()
   for (const { subject, id = 0 } of skipped) {

@@ -18,7 +18,7 @@ import type { SchemaSource, SchemaType } from '../../schemas/schema.ts'
 import { exceededSchemaLimit } from '../../schemas/worker.ts'
 import type { VersionJson } from './registry-client.ts'
 
-export type ImportOutlook =
+export type VersionImportStatus =
   /** `version` is the version to send (missing), the existing one (present), or the conflicting one (conflict). */
   | { readonly kind: 'missing' | 'present' | 'conflict'; readonly version: SubjectVersion }
   | { readonly kind: 'refused'; readonly problem: string }
@@ -40,7 +40,7 @@ export class ImportTable {
   }
 
   /** Classifies a version, and adds it to the table if it is missing. Call it after the versions that it references. */
-  async place(given: VersionJson): Promise<ImportOutlook> {
+  async place(given: VersionJson): Promise<VersionImportStatus> {
     try {
       return await this.#place(this.#checked(given))
     } catch (error) {
@@ -49,7 +49,7 @@ export class ImportTable {
     }
   }
 
-  async #place(one: SubjectVersion): Promise<ImportOutlook> {
+  async #place(one: SubjectVersion): Promise<VersionImportStatus> {
     const here = this.#table.version(one.subject, one.version)
     if (here !== undefined) {
       const isSame = here.id === one.id && (await this.#isSameSchema(one, here))

@@ -1,6 +1,6 @@
 // The registry access for `consume --decode` and `produce --schema`: fetches schemas with their references, and owns the codec thread.
 
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import { NodeWorkers } from '../../env/node/node-workers.ts'
 import { referencedSubject } from '../../schema-registry/state/table.ts'
 import { type RecordCodecs, recordCodecs } from '../../schemas/records/codecs.ts'
@@ -8,9 +8,9 @@ import { schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import type { ReferencedSchema, SchemaSource } from '../../schemas/schema.ts'
 import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
-import type { AdminAccess } from '../connect/admin-client.ts'
-import type { AccessOptions } from '../connect/cluster-access.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { AdminConnectionOptions } from '../connect/admin-client.ts'
+import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
+import type { CliContext } from '../data-world.ts'
 import { registryOfCluster } from './cluster-registry.ts'
 import { type RegistryClient, type SchemaJson, subjectSegment } from './registry-client.ts'
 
@@ -29,10 +29,10 @@ export class RecordSchemas {
     this.codecs = codecs
   }
 
-  static async open(world: DataWorld, given: AccessOptions & AdminAccess): Promise<RecordSchemas> {
+  static async open(world: CliContext, given: KafkaConnectionOptions & AdminConnectionOptions): Promise<RecordSchemas> {
     const registry = await registryOfCluster(world, given)
     if (registry === undefined) {
-      throw usage(
+      throw usageError(
         `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${HTTP_ENVIRONMENT}`,
       )
     }

@@ -1,6 +1,6 @@
 // A client of a schema registry's REST API: this cluster's, or another one that is being imported.
 
-import { Failure, usage } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
@@ -9,8 +9,8 @@ import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
-import type { AdminAccess, AdminWorld } from '../connect/admin-client.ts'
-import { encryptionHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
+import type { AdminConnectionOptions, AdminCliContext } from '../connect/admin-client.ts'
+import { tlsErrorHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
 import { absolutePath } from '../paths.ts'
 import { readSecret, USER_PASSWORD } from '../options/secret.ts'
 import { narrowJitter, RetryLoop } from '../../env/retry.ts'
@@ -72,17 +72,17 @@ const FOREIGN_TIMEOUT_MS = 60_000
 /** Longer than the registry may take to check a schema. */
 const CHANGE_TIMEOUT_MS_MIN = 30_000
 /** How long a request is retried while the registry has no leader or has stopped responding. */
-const PATIENCE_MS = 60_000
+const RETRY_TIMEOUT_MS = 60_000
 /** Confluent's codes for a store that failed or timed out, and for an unreachable or unknown leader. */
-const PASSING_CODES: readonly number[] = [50001, 50002, 50003, 50004]
+const RETRIABLE_CODES: readonly number[] = [50001, 50002, 50003, 50004]
 /** HTTP statuses of transient failures, which may also come from a proxy in front of the registry. */
-const PASSING_STATUSES: readonly number[] = [429, 502, 503, 504]
+const RETRIABLE_STATUSES: readonly number[] = [429, 502, 503, 504]
 /** Error codes that guarantee that nothing changed: the registry has no leader, is busy, or is starting. */
 const UNCHANGED_CODES: readonly number[] = [50004, 50301, 503, 429]
 
-const isPassing = (error: NetError | RegistryRefusal): boolean =>
+const isRetriableRefusal = (error: NetError | RegistryRefusal): boolean =>
   error instanceof RegistryRefusal &&
-  (PASSING_CODES.includes(error.errorCode) || PASSING_STATUSES.includes(error.status))
+  (RETRIABLE_CODES.includes(error.errorCode) || RETRIABLE_STATUSES.includes(error.status))
 
 const changedNothing = (error: NetError | RegistryRefusal): boolean =>
   error instanceof NetError ? error.code === 'ECONNREFUSED' : UNCHANGED_CODES.includes(error.errorCode)
@@ -91,15 +91,15 @@ const changedNothing = (error: NetError | RegistryRefusal): boolean =>
 export const subjectSegment = (subject: string): string => encodeURIComponent(subject)
 
 export class RegistryClient {
-  readonly #callHttp: AdminWorld['callHttp']
+  readonly #callHttp: AdminCliContext['callHttp']
   readonly #env: ClientEnv
   readonly #endpoint: Endpoint
   /** The addresses to try, starting with the one that responded last. */
   #addresses: readonly Address[]
   /** True once the registry has responded. Until then, a refused connection means a wrong address rather than a restart. */
-  #hasAnswered = false
+  #hasResponded = false
 
-  private constructor({ callHttp, env }: AdminWorld, endpoint: Endpoint) {
+  private constructor({ callHttp, env }: AdminCliContext, endpoint: Endpoint) {
     this.#env = env
     this.#callHttp = callHttp
     this.#endpoint = endpoint
@@ -107,26 +107,26 @@ export class RegistryClient {
   }
 
   /** The registry of the cluster that the command talks to. Sends nothing yet. */
-  static async open(world: AdminWorld, access: AdminAccess): Promise<RegistryClient> {
+  static async open(world: AdminCliContext, access: AdminConnectionOptions): Promise<RegistryClient> {
     const hints = { address: "give a node's HTTP address with --http host:port", login: LOGIN_HINT }
     const target = await httpTarget(world, access)
     return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints })
   }
 
   /** A client for another cluster's or vendor's registry. It never sends this cluster's credentials. */
-  static async foreign(world: AdminWorld, given: ForeignRegistry): Promise<RegistryClient> {
+  static async foreign(world: AdminCliContext, given: ForeignRegistry): Promise<RegistryClient> {
     const url = URL.parse(given.from)
     if (url === null || !['http:', 'https:'].includes(url.protocol)) {
-      throw usage('--from: give the URL of the registry, such as http://schemas:8081')
+      throw usageError('--from: give the URL of the registry, such as http://schemas:8081')
     }
     if (url.username !== '' || url.password !== '') {
-      throw usage('--from: give the credentials with --from-user and --from-password-file')
+      throw usageError('--from: give the credentials with --from-user and --from-password-file')
     }
     if ((given.fromUser === undefined) !== (given.fromPasswordFile === undefined)) {
-      throw usage('give both --from-user and --from-password-file')
+      throw usageError('give both --from-user and --from-password-file')
     }
     const usesTls = url.protocol === 'https:'
-    if (given.fromCa !== undefined && !usesTls) throw usage('--from-ca needs an https:// URL')
+    if (given.fromCa !== undefined && !usesTls) throw usageError('--from-ca needs an https:// URL')
     let userInfo: string | undefined
     if (given.fromPasswordFile !== undefined) {
       const absolute = (path: string): string => absolutePath(path, world)
@@ -147,7 +147,7 @@ export class RegistryClient {
 
   /** A foreign registry. `userInfo` is `user:password`; `tls` applies to an https URL. */
   static at(
-    world: AdminWorld,
+    world: AdminCliContext,
     url: URL,
     {
       userInfo,
@@ -195,26 +195,26 @@ export class RegistryClient {
   async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
     const { entry, hints } = this.#endpoint
     const delay = { firstMs: 100, maxMs: 2000, jitter: narrowJitter(this.#env.random) }
-    const loop = new RetryLoop(this.#env, { delay, timeoutMs: PATIENCE_MS, timeoutFrom: 'first-failure' })
+    const loop = new RetryLoop(this.#env, { delay, timeoutMs: RETRY_TIMEOUT_MS, timeoutFrom: 'first-failure' })
     for (;;) {
       const problems: string[] = []
-      let mayPass = false
+      let isTransient = false
       for (const address of this.#addresses) {
         try {
           return (await this.#sendTo(address, { method, path, body })) as T
         } catch (error) {
-          const isUnavailable = error instanceof RegistryRefusal && (error.status >= 500 || isPassing(error))
+          const isUnavailable = error instanceof RegistryRefusal && (error.status >= 500 || isRetriableRefusal(error))
           if (!isUnavailable && !(error instanceof NetError)) throw error
-          const hint = entry.tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
+          const hint = entry.tls === undefined ? '' : tlsErrorHint(error.message, hints.truststore)
           problems.push(`${hostPort(address)}: ${error.message}${hint}`)
-          mayPass ||= isPassing(error) || (error instanceof NetError && this.#hasAnswered)
+          isTransient ||= isRetriableRefusal(error) || (error instanceof NetError && this.#hasResponded)
           // Deleting a mode is idempotent, but a repeated deletion of "latest" would delete another version.
           if (method === 'DELETE' && !path.startsWith('/mode') && !changedNothing(error)) {
             throw new Failure(`${problems.join('; ')}; the deletion may or may not have happened`)
           }
         }
       }
-      if (!mayPass || !(await loop.again())) {
+      if (!isTransient || !(await loop.again())) {
         throw new Failure(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
       }
     }
@@ -227,7 +227,7 @@ export class RegistryClient {
     entry.check(address)
     const path = basePath + call.path
     const answer = await this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
-    this.#hasAnswered = true
+    this.#hasResponded = true
     const value = this.#valueOf(answer, address)
     this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
     return value
@@ -244,7 +244,7 @@ export class RegistryClient {
     if (typeof code === 'number' && typeof message === 'string') {
       throw new RegistryRefusal(status, code, message)
     }
-    if (PASSING_STATUSES.includes(status)) throw new RegistryRefusal(status, 0, `HTTP status ${status}`)
+    if (RETRIABLE_STATUSES.includes(status)) throw new RegistryRefusal(status, 0, `HTTP status ${status}`)
     const at = hostPort(address)
     if (status === 401 || status === 403) throw new Failure(`${at} refused the credentials`)
     throw new NotARegistry(`${at} is not a schema registry (HTTP status ${status}); ${hints.address}`)

@@ -1,10 +1,10 @@
 // Reads the schema for `chronik schema register` and `check` from a file or standard input, with its type and references.
 
 import { type Command, Option } from 'commander'
-import { Failure, usage } from '../../base/failure.ts'
-import { wholeNumber } from '../../base/given-values.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { parseWholeNumber } from '../../base/given-values.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 import { textOfFile } from '../text-encoding.ts'
 import type { ReferenceJson, RegistryClient, SchemaJson } from './registry-client.ts'
 
@@ -17,7 +17,7 @@ export interface SchemaFileOptions {
 /** More than any registry accepts. */
 const INPUT_BYTES_MAX = 4 * 1024 * 1024
 
-export function withSchemaFile(command: Command): Command {
+export function addSchemaFileArguments(command: Command): Command {
   return command
     .argument('<subject>', 'the subject, such as orders-value')
     .argument('<file>', 'the schema; - reads standard input')
@@ -37,7 +37,7 @@ export function withSchemaFile(command: Command): Command {
 }
 
 export async function readSchemaFile(
-  world: Pick<DataWorld, 'readFile' | 'input'>,
+  world: Pick<CliContext, 'readFile' | 'input'>,
   registry: RegistryClient,
   { file, type, reference = [] }: SchemaFileOptions & { readonly file: string },
 ): Promise<SchemaJson> {
@@ -50,7 +50,7 @@ export async function readSchemaFile(
   return { schemaType, schema, references }
 }
 
-async function readAll(input: DataWorld['input']): Promise<Uint8Array> {
+async function readAll(input: CliContext['input']): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let bytes = 0
   for await (const chunk of input) {
@@ -68,14 +68,14 @@ function typeOf(file: string, text: string): SchemaType {
   const isAvro = /"type"\s*:\s*"(record|enum|fixed)"/.test(text)
   const isJson = /"\$schema"\s*:|"type"\s*:\s*"object"/.test(text)
   if (isAvro !== isJson) return isAvro ? 'AVRO' : 'JSON'
-  throw usage("the schema's format is unclear; give --type avro, --type protobuf or --type json")
+  throw usageError("the schema's format is unclear; give --type avro, --type protobuf or --type json")
 }
 
 async function referenceOf(registry: RegistryClient, text: string): Promise<ReferenceJson> {
   const [, name, subject, version] = /^([^=]+)=(.+?)(?::(\d+))?$/s.exec(text) ?? []
   if (name === undefined || subject === undefined) {
-    throw usage(`--reference ${text}: write NAME=SUBJECT or NAME=SUBJECT:VERSION`)
+    throw usageError(`--reference ${text}: write NAME=SUBJECT or NAME=SUBJECT:VERSION`)
   }
-  if (version !== undefined) return { name, subject, version: wholeNumber(version, '--reference', 1) }
+  if (version !== undefined) return { name, subject, version: parseWholeNumber(version, '--reference', 1) }
   return { name, subject, version: (await registry.version(subject, 'latest')).version }
 }

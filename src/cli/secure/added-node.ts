@@ -1,7 +1,7 @@
 // Creates the files of an additional node for a cluster set up by `chronik secure init`. Ports, paths and secrets are copied from the
 // existing nodes in the directory.
 
-import { Failure, usage } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { type Address, parseAddress } from '../../base/given-values.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { isSameAddress } from '../../peers/membership/member-list.ts'
@@ -10,8 +10,16 @@ import { randomText } from '../../env/node/random-text.ts'
 import { parsePeers } from '../options/cluster.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readConfigFile } from '../options/file.ts'
-import { gather } from '../options/gather.ts'
-import { ADMIN, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, raftLines, SECRET_FILE, TOKEN_FILE } from './node-config.ts'
+import { mergeSettings } from '../options/gather.ts'
+import {
+  ADMIN_USER,
+  CONFIG_FILE,
+  FIRST_USER_FILE,
+  nodeFiles,
+  raftLines,
+  SECRET_FILE,
+  TOKEN_FILE,
+} from './node-config.ts'
 import type { SecureDirectory } from './secure-directory.ts'
 
 export interface AddedNode {
@@ -48,15 +56,17 @@ export async function addNode(
   const join = nodes.map((node) => node.raft ?? { host: node.kafka.host, port })
   const twin = nodes.find(({ kafka }) => isSameAddress(kafka, { host, port: last.kafka.port }))
   if (twin !== undefined) {
-    throw usage(`${host} is the address of node-${twin.number}, whose files are in ${directory.nodePath(twin.number)}`)
+    throw usageError(
+      `${host} is the address of node-${twin.number}, whose files are in ${directory.nodePath(twin.number)}`,
+    )
   }
   if (isLoopback(host) !== isLoopback(last.kafka.host)) {
-    throw usage(
+    throw usageError(
       `${host} and ${last.kafka.host} (node-${last.number}) can't reach each other: one is a loopback address`,
     )
   }
   const secretOf = async (name: string): Promise<string> => (await required(directory, last.number, name)).trim()
-  const adminPassword = (await secretOf(FIRST_USER_FILE)).slice(`${ADMIN}:`.length)
+  const adminPassword = (await secretOf(FIRST_USER_FILE)).slice(`${ADMIN_USER}:`.length)
   const httpToken = await secretOf(TOKEN_FILE)
   if (last.raft === undefined) await addRaftListener(directory, last, port)
   const shared = { secret: await secretOf(SECRET_FILE), adminPassword, httpToken }
@@ -97,7 +107,12 @@ async function required(directory: SecureDirectory, node: number, name: string):
 
 async function readNode(directory: SecureDirectory, number: number): Promise<ExistingNode> {
   const place = `${directory.nodePath(number)}/${CONFIG_FILE}`
-  const settings = gather({ flags: {}, sets: [], environment: {}, file: await readConfigFile(place, new NodeDisk()) })
+  const settings = mergeSettings({
+    flags: {},
+    sets: [],
+    environment: {},
+    file: await readConfigFile(place, new NodeDisk()),
+  })
   const optional = (key: string): string | undefined => settings.get(key)?.text
   const text = (key: string): string => {
     const found = optional(key)

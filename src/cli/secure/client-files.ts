@@ -4,7 +4,7 @@
 import { HTTP_PROPERTY } from '../connect/command-config.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 
-export interface ClientAccess {
+export interface ClientConnectionSettings {
   /** Comma-separated `host:port` addresses. If absent, the user of the files must supply them. */
   readonly bootstrap?: string
   /** The nodes' HTTP addresses, for Chronik's own commands. */
@@ -23,7 +23,7 @@ export interface NamedFile {
   readonly text: string
 }
 
-export function clientFiles(name: string, access: ClientAccess): readonly NamedFile[] {
+export function clientFiles(name: string, access: ClientConnectionSettings): readonly NamedFile[] {
   return [
     { name: `${name}.properties`, text: forJava(name, access) },
     { name: `${name}.kcat`, text: forLibrdkafka(name, access) },
@@ -34,7 +34,7 @@ type Lines = readonly (readonly [name: string, value: string])[]
 
 const when = <T>(value: T | undefined, lines: (value: T) => Lines): Lines => (value === undefined ? [] : lines(value))
 
-const clientProperties = (access: ClientAccess): Lines => [
+const clientProperties = (access: ClientConnectionSettings): Lines => [
   ...when(access.bootstrap, (text) => [['bootstrap.servers', text]]),
   ...when(access.http, (text) => [[HTTP_PROPERTY, text]]),
   ['security.protocol', access.protocol],
@@ -55,14 +55,14 @@ const clientProperties = (access: ClientAccess): Lines => [
   ]),
 ]
 
-const forJava = (name: string, access: ClientAccess): string =>
+const forJava = (name: string, access: ClientConnectionSettings): string =>
   [
     `# For Kafka's tools and those of Chronik: --command-config ${name}.properties`,
     ...clientProperties(access).map(([key, value]) => `${key}=${escaped(value)}`),
     '',
   ].join('\n')
 
-function forLibrdkafka(name: string, access: ClientAccess): string {
+function forLibrdkafka(name: string, access: ClientConnectionSettings): string {
   const lines: Lines = [
     ...when(access.bootstrap, (text) => [['bootstrap.servers', text]]),
     ['security.protocol', access.protocol.toLowerCase()],

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { listenerConfigText } from '../../base/config/listener-configs.ts'
 import { checkOptions } from '../../server/options.ts'
-import { gather } from '../options/gather.ts'
+import { mergeSettings } from '../options/gather.ts'
 import { startOptions } from '../options/start.ts'
-import { tomlIn } from '../options/toml-file.ts'
+import { parseTomlFile } from '../options/toml-file.ts'
 import { nodeFiles } from './node-config.ts'
 
 const at = (port: number, nodeId = 1) => ({ host: `10.0.0.${nodeId}`, port })
@@ -33,8 +33,8 @@ for (const page of ['security.md', 'tls.md', 'authentication.md']) {
     for (const [, example = ''] of examples) {
       const replaced = new Set(example.split('\n').map(nameOf))
       const kept = generated!.text.split('\n').filter((line) => !replaced.has(nameOf(line)))
-      const file = { name: page, content: await tomlIn(page, [...kept, example].join('\n')) }
-      const { listeners, config } = startOptions(gather({ flags: {}, sets: [], environment: {}, file }))
+      const file = { name: page, content: await parseTomlFile(page, [...kept, example].join('\n')) }
+      const { listeners, config } = startOptions(mergeSettings({ flags: {}, sets: [], environment: {}, file }))
       const texts = checkOptions({ listeners, config })
       for (const { name } of listeners) {
         if (listenerConfigText(texts, name, 'ssl.client.auth') === undefined) continue

@@ -2,7 +2,7 @@
 
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Address } from '../../base/given-values.ts'
-import { principalText, TOKEN_BEARER } from '../../security/principal.ts'
+import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import type { NamedFile } from './client-files.ts'
 import { NODE_FILE } from './secure-directory.ts'
@@ -34,7 +34,7 @@ export interface SharedSecrets {
   readonly httpToken: string
 }
 
-export const ADMIN = 'admin'
+export const ADMIN_USER = 'admin'
 export const CONFIG_FILE = 'chronik.toml'
 export const FIRST_USER_FILE = 'first-user'
 export const SECRET_FILE = 'secret'
@@ -44,7 +44,7 @@ export const TOKEN_FILE = 'http-token'
 export function nodeFiles(node: SecuredNode, shared: SharedSecrets): readonly NamedFile[] {
   return [
     { name: CONFIG_FILE, text: configText(node) },
-    { name: FIRST_USER_FILE, text: `${ADMIN}:${shared.adminPassword}\n` },
+    { name: FIRST_USER_FILE, text: `${ADMIN_USER}:${shared.adminPassword}\n` },
     { name: TOKEN_FILE, text: `${shared.httpToken}\n` },
     ...(node.peers?.length !== 1 ? [{ name: SECRET_FILE, text: `${shared.secret}\n` }] : []),
   ]
@@ -103,7 +103,7 @@ function configText(node: SecuredNode): string {
     `ssl.keystore.location = ${file(NODE_FILE.certificate)}`,
     `first.user.file = ${file(FIRST_USER_FILE)}`,
     'authorizer.class.name = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"',
-    `super.users = "User:${ADMIN};${principalText(TOKEN_BEARER)}"`,
+    `super.users = "User:${ADMIN_USER};${principalText(HTTP_TOKEN_PRINCIPAL)}"`,
     `http.token.file = ${file(TOKEN_FILE)}`,
     'http.api = "all"',
     '# /metrics names topics, groups and users. Prometheus needs a user and ACLs (docs/operations/security.md).',

@@ -6,7 +6,7 @@ import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
 import { shellWord } from '../terminal/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
-import { type ClientAccess, clientFiles, type NamedFile } from './client-files.ts'
+import { type ClientConnectionSettings, clientFiles, type NamedFile } from './client-files.ts'
 
 const AUTHORITY_DAYS = 3_650
 /** Added to every node certificate, so that a node can be reached from its own machine. */
@@ -94,7 +94,7 @@ export class SecureDirectory {
     return path
   }
 
-  async writeClientFiles(name: string, access: ClientAccess): Promise<void> {
+  async writeClientFiles(name: string, access: ClientConnectionSettings): Promise<void> {
     for (const file of clientFiles(name, access)) {
       await writePrivateFile(`${this.path}/${file.name}`, file.text)
     }

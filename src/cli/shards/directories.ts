@@ -1,9 +1,9 @@
 // The data directories of a machine's shards. Shard 0 has the data directory itself, so a node without shards is already shard 0.
 
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
 import type { Disk } from '../../env/disk.ts'
-import { namesIn, SHARD_DIRECTORY } from '../start/reset.ts'
+import { directoryEntryNames, SHARD_DIRECTORY } from '../start/reset.ts'
 
 export const shardDirectory = (dataDir: string, index: number): string =>
   index === 0 ? dataDir : `${dataDir}/shard-${index}`
@@ -18,10 +18,10 @@ export interface StoredShards {
 /** Fails with DiskError or StoreError. */
 export async function readStoredShards(disk: Disk, dataDir: string): Promise<StoredShards> {
   const file = await readMemberFile(disk, dataDir)
-  const hasLogs = async (path: string) => (await namesIn(`${path}/logs`, disk)).length > 0
+  const hasLogs = async (path: string) => (await directoryEntryNames(`${path}/logs`, disk)).length > 0
   const nodeIds = new Map<number, number | undefined>()
   if (file !== undefined || (await hasLogs(dataDir))) nodeIds.set(0, file?.nodeId ?? undefined)
-  const indexes = (await namesIn(dataDir, disk)).flatMap((name) => SHARD_DIRECTORY.exec(name)?.[1] ?? [])
+  const indexes = (await directoryEntryNames(dataDir, disk)).flatMap((name) => SHARD_DIRECTORY.exec(name)?.[1] ?? [])
   for (const index of indexes.map(Number).toSorted((a, b) => a - b)) {
     const path = shardDirectory(dataDir, index)
     const own = await readMemberFile(disk, path)
@@ -30,7 +30,7 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
       continue
     }
     if (file !== undefined && file.list.clusterId !== own.list.clusterId) {
-      throw usage(
+      throw usageError(
         `${path} belongs to another cluster than ${dataDir}; mount the right directory, or move this one away`,
       )
     }
@@ -45,13 +45,13 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
 export const shardsNeeded = ({ nodeIds }: StoredShards): number => Math.max(0, ...nodeIds.keys()) + 1
 
 /** Fails with Failure if `count` shards would leave data offline. */
-export function checkNoneStranded(stored: StoredShards, count: number, dataDir: string): void {
+export function checkShardCountCoversData(stored: StoredShards, count: number, dataDir: string): void {
   const needed = shardsNeeded(stored)
   if (count >= needed) return
   const left = [...stored.nodeIds]
     .filter(([index]) => index >= count)
     .map(([index, nodeId]) => (nodeId === undefined ? `shard ${index}` : `node ${nodeId} (shard ${index})`))
-  throw usage(
+  throw usageError(
     `${dataDir} holds ${needed} shards, and with ${count} some of its data would be offline; start with --shards ${needed}. ` +
       `To run fewer, first remove ${left.join(', ')} with "chronik cluster remove"`,
   )

@@ -1,8 +1,8 @@
 // Decides how many shards a machine runs, and derives each shard's options. The given options are those of shard 0.
 
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
-import { hostPort, isWildcard, parseHostPort } from '../../base/hosts.ts'
+import { hostPort, isWildcardAddress, parseHostPort } from '../../base/hosts.ts'
 import { isSameAddress } from '../../peers/membership/member-list.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
 import type { Resources } from '../../env/node/resources.ts'
@@ -43,7 +43,7 @@ export function machineOptions(
   const founders = cluster.peers?.length ?? 0
   const isSoleFounder = otherMachines({ ...given, cluster }).length === 0
   if (isSoleFounder && stored.nodeIds.size > 0 && !stored.nodeIds.has(0)) {
-    throw usage(
+    throw usageError(
       `${dataDir} holds further shards, but the data of shard 0 is missing, and it would found a new cluster. ` +
         'Restore the directory, or add --join with the Raft address of another machine',
     )
@@ -68,7 +68,7 @@ function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void
     ({ nodeId, host }) => !local.has(nodeId) && (host !== STANDALONE_HOST || file.peers.length > 1),
   )
   if (remote === undefined) return
-  throw usage(
+  throw usageError(
     `${dataDir} belongs to a cluster with other machines, such as node ${remote.nodeId} at ${hostPort(remote)}; ` +
       'start it with its --peers, --join or --raft, and its --cluster-secret-file',
   )
@@ -136,17 +136,18 @@ function checkRanges(shards: number, all: readonly PortRange[]): void {
   for (const [i, one] of ranges.entries()) {
     const takes = `with ${shards} shards, ${one.what} takes ${rangeText(one, one.count)}`
     if (one.port + one.count - 1 > PORT_MAX)
-      throw usage(`${takes}, but the highest port is ${PORT_MAX}; give a lower one`)
+      throw usageError(`${takes}, but the highest port is ${PORT_MAX}; give a lower one`)
     const other = ranges.slice(i + 1).find((candidate) => overlap(one, candidate))
     if (other === undefined) continue
-    throw usage(
+    throw usageError(
       `${takes}, which overlaps ${other.what} at ${rangeText(other, other.count)}; give ports that are at least ${shards} apart`,
     )
   }
 }
 
 function overlap(a: PortRange, b: PortRange): boolean {
-  const shareHost = isWildcard(a.host) || isWildcard(b.host) || a.host.toLowerCase() === b.host.toLowerCase()
+  const shareHost =
+    isWildcardAddress(a.host) || isWildcardAddress(b.host) || a.host.toLowerCase() === b.host.toLowerCase()
   return shareHost && a.port < b.port + b.count && b.port < a.port + a.count
 }
 

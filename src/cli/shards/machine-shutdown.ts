@@ -1,7 +1,7 @@
 // The controlled shutdown of a machine. Its shards share one turn in the cluster's stop order, and none transfers its leadership
 // until the cluster can do without all of them.
 
-import { machineTurn } from '../../peers/stop-order.ts'
+import { machineStopTurn } from '../../peers/stop-order.ts'
 import { StopStage } from '../../server/shard.ts'
 import type { ShardProcess } from './shard-process.ts'
 
@@ -26,7 +26,7 @@ export class MachineShutdown {
     const waiting = shards.filter(({ status }) => status.stopStage !== StopStage.DONE)
     if (waiting.length === 0) return this.#done.resolve()
     const turns = waiting.flatMap(({ status }) => status.stopTurn ?? [])
-    if (turns.length === waiting.length) this.#turn ??= machineTurn(turns, this.#machine)
+    if (turns.length === waiting.length) this.#turn ??= machineStopTurn(turns, this.#machine)
     for (const shard of waiting) {
       const stageOfOthers = stageOf(waiting.filter((other) => other !== shard))
       shard.send({ kind: 'leave', turn: this.#turn, stageOfOthers })

@@ -4,7 +4,7 @@ import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { ShardHealth, ShardPage } from '../../admin/metrics/shard-metrics.ts'
 import type { ExitCode } from '../../base/failure.ts'
 import type { StopStage } from '../../server/shard.ts'
-import type { BannerFacts } from '../start/banner.ts'
+import type { BannerInfo } from '../start/banner.ts'
 import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
 
@@ -18,12 +18,12 @@ export interface ShardSpec {
   readonly version: string
 }
 
-export interface Readinesses {
+export interface ShardReadiness {
   readonly serving: Readiness
   readonly inSync: Readiness
 }
 
-export interface Serving extends Pick<BannerFacts, 'nodeId' | 'listeners' | 'http' | 'registryAddress'> {
+export interface ServingShardInfo extends Pick<BannerInfo, 'nodeId' | 'listeners' | 'http' | 'registryAddress'> {
   /** The cluster's feature level, and how many nodes it has. */
   readonly level: number
   readonly members: number
@@ -31,9 +31,9 @@ export interface Serving extends Pick<BannerFacts, 'nodeId' | 'listeners' | 'htt
 
 export interface ShardStatus {
   readonly nodeId?: number | undefined
-  readonly readiness: Readinesses
+  readonly readiness: ShardReadiness
   /** Absent until the node has started. */
-  readonly serving?: Serving | undefined
+  readonly serving?: ServingShardInfo | undefined
   readonly isRemoved?: boolean
   /** True if the shard's directory belongs to the wrong cluster. It must not be served (law R6), nor may the other shards' directories. */
   readonly isWrongCluster?: boolean
@@ -47,7 +47,7 @@ export interface ShardStatus {
 export type ToShard =
   | { readonly kind: 'start'; readonly spec: ShardSpec }
   /** Sent only to shard 0, which serves HTTP. */
-  | { readonly kind: 'machine'; readonly health: readonly ShardHealth[]; readonly others: Readinesses }
+  | { readonly kind: 'machine'; readonly health: readonly ShardHealth[]; readonly others: ShardReadiness }
   /** `turn` is undefined until every shard has reported its own. */
   | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: StopStage }
   | { readonly kind: 'stop' }
@@ -60,7 +60,7 @@ export type FromShard =
   | { readonly kind: 'collectMetrics' }
   | { readonly kind: 'metrics'; readonly page: ShardPage }
 
-export function notReady(reason: string): Readinesses {
+export function notReady(reason: string): ShardReadiness {
   const readiness = { ready: false, reason } as const
   return { serving: readiness, inSync: readiness }
 }

@@ -1,6 +1,6 @@
 // The process of one shard, which the supervisor starts as `chronik start --as-shard INDEX`.
 
-import { usage } from '../../base/failure.ts'
+import { usageError } from '../../base/failure.ts'
 import { linkToParent } from '../../env/node/linked-process.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { tuneOnceStarted } from '../start/real-world.ts'
@@ -10,7 +10,7 @@ import { ShardNode } from './shard-node.ts'
 
 export function runShard(signals: Signals): void {
   const link = linkToParent<FromShard, ToShard>()
-  if (link === undefined) throw usage('--as-shard is internal; use --shards')
+  if (link === undefined) throw usageError('--as-shard is internal; use --shards')
   let shard: ShardNode | undefined
   signals.on(() => shard?.onSignal())
   link.onMessage((message) => {

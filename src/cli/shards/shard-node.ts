@@ -1,7 +1,7 @@
 // The node in a shard's process: it reports its status to the supervisor, and follows the supervisor's orders.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
-import type { ReadyWhen } from '../../admin/health.ts'
+import type { ReadinessCriteria } from '../../admin/health.ts'
 import { type ShardHealth, type ShardPage, shardPage } from '../../admin/metrics/shard-metrics.ts'
 import { stackOfError } from '../../base/error-text.ts'
 import { Failure } from '../../base/failure.ts'
@@ -15,9 +15,16 @@ import { WrongClusterError } from '../../server/members/wrong-cluster.ts'
 import { type ShardContext, StopStage } from '../../server/shard.ts'
 import { bannerListeners } from '../start/banner.ts'
 import { chronikOptions } from '../options/start.ts'
-import { explainStartFailure, realReason } from '../start/start-failures.ts'
+import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
 import { STOP_MS_MAX } from '../start/stopping.ts'
-import { type FromShard, notReady, type Serving, type ShardSpec, type ShardStatus, type ToShard } from './messages.ts'
+import {
+  type FromShard,
+  notReady,
+  type ServingShardInfo,
+  type ShardSpec,
+  type ShardStatus,
+  type ToShard,
+} from './messages.ts'
 import { COLLECT_MS_MAX } from './metrics-relay.ts'
 
 const POLL_MS = 250
@@ -38,7 +45,7 @@ export class ShardNode implements ShardContext {
   #metrics = new Metrics()
   #status: ShardStatus = { readiness: notReady('it is starting') }
   #sent = { text: '', atMs: -Infinity }
-  #readiness: (when?: ReadyWhen) => Readiness = () => this.#status.readiness.serving
+  #readiness: (when?: ReadinessCriteria) => Readiness = () => this.#status.readiness.serving
   #health: readonly ShardHealth[] = []
   #others = notReady('the other shards are starting')
   #pages: PromiseWithResolvers<readonly ShardPage[]> | undefined
@@ -68,7 +75,7 @@ export class ShardNode implements ShardContext {
         onReadiness: (readiness) => (this.#readiness = readiness),
       })
     } catch (error) {
-      const failure = explainStartFailure(await realReason(error, options, this.#env), options, container)
+      const failure = explainStartFailure(await startFailureRootCause(error, options, this.#env), options, container)
       this.#report({ isRemoved: error instanceof NodeRemovedError })
       this.#fail(failure, { isWrongCluster: error instanceof WrongClusterError })
       return undefined
@@ -114,7 +121,7 @@ export class ShardNode implements ShardContext {
     return this.#health
   }
 
-  readinessOfOthers(when?: ReadyWhen): Readiness {
+  readinessOfOthers(when?: ReadinessCriteria): Readiness {
     return when?.inSync === true ? this.#others.inSync : this.#others.serving
   }
 
@@ -184,7 +191,7 @@ export class ShardNode implements ShardContext {
   }
 }
 
-function servingOf({ nodeId, listeners, http, registryAddress, admin }: Chronik): Serving {
+function servingOf({ nodeId, listeners, http, registryAddress, admin }: Chronik): ServingShardInfo {
   const { level, nodes, joining = [] } = admin.view()
   const members = nodes.length + joining.length
   return { nodeId, listeners: bannerListeners(listeners), http, registryAddress, level: level?.inForce ?? 0, members }

@@ -7,13 +7,13 @@ import { backoffMs } from '../../env/retry.ts'
 import {
   type FromShard,
   notReady,
-  type Readinesses,
+  type ShardReadiness,
   type ShardSpec,
   type ShardStatus,
   type ToShard,
 } from './messages.ts'
 
-export interface SupervisorWorld {
+export interface ShardSupervisorContext {
   readonly env: Pick<Env, 'timers' | 'log' | 'host'>
   readonly spawn: (index: number, events: LinkedEvents<FromShard>) => LinkedProcess<ToShard>
 }
@@ -32,7 +32,7 @@ const STABLE_TICKS = 30
 
 export class ShardProcess {
   readonly index: number
-  readonly #world: SupervisorWorld
+  readonly #world: ShardSupervisorContext
   readonly #events: ShardEvents
   readonly #log: Logger
   #process: LinkedProcess<ToShard> | undefined
@@ -49,7 +49,7 @@ export class ShardProcess {
   #backoff: Timer | undefined
 
   constructor(
-    world: SupervisorWorld,
+    world: ShardSupervisorContext,
     shard: { readonly index: number; readonly nodeId: number | undefined },
     events: ShardEvents,
   ) {
@@ -95,7 +95,7 @@ export class ShardProcess {
     return Math.max(0, this.#starts - 1)
   }
 
-  get readiness(): Readinesses {
+  get readiness(): ShardReadiness {
     return this.#silentTicks < UNRESPONSIVE_TICKS ? this.#status.readiness : notReady('it does not respond')
   }
 

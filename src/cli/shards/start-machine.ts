@@ -3,10 +3,10 @@
 import type { Env } from '../../env/env.ts'
 import { startLinked } from '../../env/node/linked-process.ts'
 import { availableResources, type Resources } from '../../env/node/resources.ts'
-import type { RunningNode, StartWorld } from '../commands/start.ts'
-import type { LifeSigns } from '../start/supervisor-notifications.ts'
+import type { RunningNode, StartCliContext } from '../commands/start.ts'
+import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import type { NodeOptions } from '../options/start.ts'
-import { checkNoneStranded, readStoredShards, shardsNeeded } from './directories.ts'
+import { checkShardCountCoversData, readStoredShards, shardsNeeded } from './directories.ts'
 import { autoShardCount, machineOptions } from './layout.ts'
 import { type MachinePlan, ShardSupervisor } from './supervisor.ts'
 
@@ -16,7 +16,7 @@ const SECRET_BYTES = 32
 export async function planMachine(
   given: NodeOptions,
   { disk, random }: Pick<Env, 'disk' | 'random'>,
-  { say, container }: Pick<StartWorld, 'say' | 'container'>,
+  { say, container }: Pick<StartCliContext, 'say' | 'container'>,
   resources: () => Resources = availableResources,
 ): Promise<MachinePlan | undefined> {
   const { shards = 1, dataDir, cluster } = given
@@ -27,7 +27,7 @@ export async function planMachine(
   if (count > wanted) {
     say(`warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`)
   }
-  checkNoneStranded(stored, count, dataDir)
+  checkShardCountCoversData(stored, count, dataDir)
   if (count === 1) return undefined
   const secret = Buffer.from(random.bytes(SECRET_BYTES)).toString('base64')
   const options = machineOptions(given, { count, stored, secret })
@@ -35,7 +35,7 @@ export async function planMachine(
 }
 
 /** Resolves when all shards serve. Fails with Failure. */
-export async function startMachine(plan: MachinePlan, env: Env, signs?: LifeSigns): Promise<RunningNode> {
+export async function startMachine(plan: MachinePlan, env: Env, signs?: SystemdNotifier): Promise<RunningNode> {
   const supervisor = new ShardSupervisor(
     { env, spawn: (index, events) => startLinked(['start', '--as-shard', String(index)], events) },
     plan,

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import type { LinkedEvents } from '../../env/node/linked-process.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { StopStage } from '../../server/shard.ts'
-import type { FromShard, Serving, ShardStatus, ToShard } from './messages.ts'
+import type { FromShard, ServingShardInfo, ShardStatus, ToShard } from './messages.ts'
 import { type MachinePlan, ShardSupervisor } from './supervisor.ts'
 import { optionsOf } from './testing/options.ts'
 
@@ -35,7 +35,7 @@ function machine(plan: Partial<MachinePlan> = {}) {
     { options, count: 3, isAuto: false, nodeIds: new Map(), container: undefined, ...plan },
   )
   const tell = (index: number, message: FromShard) => running.get(index)!.events.onMessage(message)
-  const report = (index: number, status: Partial<ShardStatus> = {}, cluster: Partial<Serving> = {}) => {
+  const report = (index: number, status: Partial<ShardStatus> = {}, cluster: Partial<ServingShardInfo> = {}) => {
     const nodeId = index + 1
     const serving = { nodeId, listeners: [], http: undefined, level: 13, members: 1, ...cluster }
     tell(index, { kind: 'status', status: { nodeId, readiness: READY, serving, ...status } })

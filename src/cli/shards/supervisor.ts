@@ -2,7 +2,7 @@
 // sends each the state that it needs of the others.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
-import { Failure, usage } from '../../base/failure.ts'
+import { Failure, usageError } from '../../base/failure.ts'
 import { Level } from '../../base/format-level.ts'
 import { VERSION } from '../../base/version.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
@@ -11,9 +11,9 @@ import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
 import { type MachineOptions, shardOptions } from './layout.ts'
 import { MachineShutdown } from './machine-shutdown.ts'
-import type { Readinesses, Serving } from './messages.ts'
+import type { ShardReadiness, ServingShardInfo } from './messages.ts'
 import { MetricsRelay } from './metrics-relay.ts'
-import { ShardProcess, type SupervisorWorld } from './shard-process.ts'
+import { ShardProcess, type ShardSupervisorContext } from './shard-process.ts'
 
 export interface MachinePlan {
   readonly options: MachineOptions
@@ -32,11 +32,11 @@ const TICK_MS = 1_000
 const FAILURE_TICKS = 3
 
 export class ShardSupervisor {
-  readonly #started = Promise.withResolvers<readonly Serving[]>()
+  readonly #started = Promise.withResolvers<readonly ServingShardInfo[]>()
   /** Resolves when all shards serve. Fails with Failure if one can't start; no process is left then. */
   readonly started = this.#started.promise
   readonly #exited = Promise.withResolvers<void>()
-  readonly #world: SupervisorWorld
+  readonly #world: ShardSupervisorContext
   readonly #plan: MachinePlan
   readonly #shards: readonly ShardProcess[]
   readonly #first: ShardProcess
@@ -48,7 +48,7 @@ export class ShardSupervisor {
   #shutdown: MachineShutdown | undefined
   #timer: Timer | undefined
 
-  constructor(world: SupervisorWorld, plan: MachinePlan) {
+  constructor(world: ShardSupervisorContext, plan: MachinePlan) {
     this.#world = world
     this.#plan = plan
     this.#shards = Array.from({ length: plan.count }, (_, index) => {
@@ -184,7 +184,7 @@ export class ShardSupervisor {
     if (surplus.length === 0) return undefined
     const { count, isAuto } = this.#plan
     const text = `a cluster has at most ${MEMBERS_MAX} nodes, so this machine can run only ${count - surplus.length} of ${count} shards`
-    if (!isAuto && this.#phase === 'starting') return usage(`${text}; lower --shards`)
+    if (!isAuto && this.#phase === 'starting') return usageError(`${text}; lower --shards`)
     log.warn(text)
     for (const shard of surplus) shard.retire()
     return undefined
@@ -217,8 +217,8 @@ function lostDirectoriesHint(failures: string, given: string | undefined): strin
   return `\nIf all of these directories are permanently lost, name them together: --lost-directory ${[...all].join(',')}`
 }
 
-function readinessOf(shards: readonly ShardProcess[]): Readinesses {
-  const of = (kind: keyof Readinesses): Readiness => {
+function readinessOf(shards: readonly ShardProcess[]): ShardReadiness {
+  const of = (kind: keyof ShardReadiness): Readiness => {
     for (const { index, readiness } of shards) {
       const own = readiness[kind]
       if (!own.ready) return { ...own, reason: `shard ${index}: ${own.reason}` }

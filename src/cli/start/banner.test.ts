@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { banner, type BannerFacts } from './banner.ts'
+import { banner, type BannerInfo } from './banner.ts'
 
-const facts: BannerFacts = {
+const facts: BannerInfo = {
   nodeId: 1,
   listeners: [{ name: 'PLAINTEXT', advertised: { host: 'a', port: 9092 } }],
   http: { host: 'a', port: 6092 },

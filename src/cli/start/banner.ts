@@ -9,7 +9,7 @@ import type { Address } from '../../base/given-values.ts'
 import { quickstarts } from './quickstart.ts'
 import { VERSION } from '../../base/version.ts'
 
-export interface BannerFacts {
+export interface BannerInfo {
   readonly nodeId: number
   readonly listeners: readonly {
     readonly name: string
@@ -21,7 +21,7 @@ export interface BannerFacts {
   /** The schema registry's own port, if it has one. */
   readonly registryAddress?: Address | undefined
   /** All shards, if there is a supervisor. The other fields then describe shard 0. */
-  readonly shards?: readonly Pick<BannerFacts, 'nodeId' | 'listeners'>[]
+  readonly shards?: readonly Pick<BannerInfo, 'nodeId' | 'listeners'>[]
   readonly httpsOnly?: boolean
   readonly cluster: ClusterOptions | undefined
   readonly dataDir: string
@@ -31,14 +31,14 @@ export interface BannerFacts {
   readonly hints: boolean
 }
 
-export const bannerListeners = (listeners: readonly NodeListener[]): BannerFacts['listeners'] =>
+export const bannerListeners = (listeners: readonly NodeListener[]): BannerInfo['listeners'] =>
   listeners.map(({ name, advertisedHost: host, advertisedPort: port, securityProtocol }) => ({
     name,
     advertised: { host, port },
     securityProtocol,
   }))
 
-export function banner(facts: BannerFacts): string {
+export function banner(facts: BannerInfo): string {
   const single = facts.listeners.length === 1
   const rows = [
     ...facts.listeners.map(({ name, advertised, securityProtocol = 'PLAINTEXT' }) => {
@@ -64,10 +64,10 @@ export function banner(facts: BannerFacts): string {
   if (bootstrap === undefined) {
     return [...head, '', 'Clients need TLS or SASL settings to connect; see docs/operations/security.md.'].join('\n')
   }
-  return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
+  return [...head, '', ...quickstartLines(hostPort(bootstrap))].join('\n')
 }
 
-function httpRows({ http, registryAddress, httpsOnly }: BannerFacts): string[][] {
+function httpRows({ http, registryAddress, httpsOnly }: BannerInfo): string[][] {
   if (http === undefined) return []
   const urlOf = (address: Address): string => `${httpsOnly === true ? 'https' : 'http'}://${hostPort(address)}`
   const ownPort = registryAddress === undefined ? '' : ` or ${urlOf(registryAddress)}`
@@ -84,7 +84,7 @@ function raftText({ raft, peers }: ClusterOptions): string {
 }
 
 /** Example client commands to paste. `bootstrap` is a comma-separated list of `host:port`. */
-export function pasteLines(bootstrap: string): string[] {
+export function quickstartLines(bootstrap: string): string[] {
   const hints = quickstarts(bootstrap).flatMap(({ client, needs, text }) => [
     '',
     `# ${titles[client]} (needs: ${needs})`,

@@ -12,7 +12,7 @@ export function containerOf(processId: number, userId: number | undefined): Cont
 }
 
 /** The error for a listener that binds all of the container's addresses, none of which outside clients can use. */
-export function askForAddress({ name, port }: { name: string; port: number }): string {
+export function advertisedListenerRequiredText({ name, port }: { name: string; port: number }): string {
   const prefix = name === 'PLAINTEXT' ? '' : `${name}://`
   const variable = `CHRONIK_ADVERTISED_KAFKA=${prefix}${hostPort({ host: 'localhost', port })}`
   return (
@@ -21,7 +21,7 @@ export function askForAddress({ name, port }: { name: string; port: number }): s
   )
 }
 
-export function explainVolume(path: string, { userId }: Container): string {
+export function explainVolumePermissions(path: string, { userId }: Container): string {
   return (
     `user ${userId} may not write to ${path}: give the volume to this user (chown ${userId} on the host; fsGroup in Kubernetes), ` +
     'or run the container as the owner of the volume (--user)'

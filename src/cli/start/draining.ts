@@ -1,7 +1,7 @@
 // Waits until a drained node or machine leads nothing that another node could lead.
 
 import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
-import type { AdminClient, AdminWorld } from '../connect/admin-client.ts'
+import type { AdminClient, AdminCliContext } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { Failure } from '../../base/failure.ts'
 import { Deadline, RetryLoop } from '../../env/retry.ts'
@@ -31,7 +31,7 @@ export function drainTargetOf({ nodes }: ClusterStatus, nodeId: number): DrainTa
  * cannot move because no other replica is in sync.
  */
 export async function waitUntilDrained(
-  { env }: Pick<AdminWorld, 'env'>,
+  { env }: Pick<AdminCliContext, 'env'>,
   client: AdminClient,
   {
     target,
@@ -77,12 +77,12 @@ function refuseStuck({ kind, name, nodeIds }: DrainTarget, left: readonly Partit
     return
   }
   throw new Failure(
-    `${name} still leads ${namesOf(stuck)}: no other replica is in sync, so stopping the ${kind} would take ` +
+    `${name} still leads ${partitionNamesText(stuck)}: no other replica is in sync, so stopping the ${kind} would take ` +
       `${stuck.length === 1 ? 'it' : 'them'} offline. Bring the other replicas back; draining continues`,
   )
 }
 
-export function namesOf(partitions: readonly Pick<PartitionRow, 'topic' | 'partition'>[]): string {
+export function partitionNamesText(partitions: readonly Pick<PartitionRow, 'topic' | 'partition'>[]): string {
   const names = partitions.map(({ topic, partition }) => `${topic}-${partition}`)
   const more = names.length - NAMED_MAX
   return more > 0 ? `${names.slice(0, NAMED_MAX).join(', ')} and ${more} more` : names.join(', ')

@@ -1,6 +1,6 @@
 // The real I/O dependencies of `chronik start`. The server is imported lazily, so that other commands do not pay for loading it.
 
-import type { RunningNode, StartWorld } from '../commands/start.ts'
+import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { flushCompileCache, disabledOptimizationsWarning } from '../../env/node/runtime.ts'
 import { tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
@@ -12,18 +12,18 @@ import { containerOf } from './container.ts'
 import { chronikOptions } from '../options/start.ts'
 
 /** The delay before tuning that would only slow down startup. The first clients have connected by then. */
-const STARTED_MS = 3_000
+const TUNING_DELAY_MS = 3_000
 
 export function tuneOnceStarted({ timers, log }: Env): Timer {
   const warning = disabledOptimizationsWarning()
   if (warning !== undefined) log.warn(warning)
-  return timers.after(STARTED_MS, () => {
+  return timers.after(TUNING_DELAY_MS, () => {
     flushCompileCache()
     tuneGarbageCollector()
   })
 }
 
-export function realWorld(): StartWorld {
+export function realStartCliContext(): StartCliContext {
   // Ignore write errors, so that a closed output pipe does not bring down the node.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
   return {
@@ -38,7 +38,7 @@ export function realWorld(): StartWorld {
     lifeSigns:
       process.env['NOTIFY_SOCKET'] === undefined
         ? undefined
-        : async (env) => (await import('./supervisor-notifications.ts')).lifeSigns(process.env, env),
+        : async (env) => (await import('./supervisor-notifications.ts')).createSystemdNotifier(process.env, env),
     startNode: async (options, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('../../server/chronik.ts')
       const node = await Chronik.start({

@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.ts'
 import { WRONG_CLUSTER_FILE } from '../../server/members/wrong-cluster.ts'
 
 /** The entries allowed at the top of a data directory. Any other entry means that it is not a data directory. */
-const OURS =
+const NODE_DATA_ENTRY =
   /^((chronik|members|replaced|suspect)\.json|damaged\.\d+|removed\.\d+\.[\w-]+|checkpoint|journal|logs|lock)([.-](tmp|journal))?$/
 
 /** The data directory of a shard, inside that of shard 0. */
@@ -15,12 +15,12 @@ export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/
 export const LOCK_FILE = 'lock'
 
 /** A file that every Kafka data directory has. */
-const KAFKAS = 'meta.properties'
+const KAFKA_META_FILE = 'meta.properties'
 
 /** Whether the directory holds a node's data. Throws if it holds Kafka's data, whose topics would appear to be lost. */
 export async function holdsData(directory: string, disk: Disk): Promise<boolean> {
-  const names = await namesIn(directory, disk)
-  if (names.includes(KAFKAS) && !names.some(isOfNode)) {
+  const names = await directoryEntryNames(directory, disk)
+  if (names.includes(KAFKA_META_FILE) && !names.some(isNodeDataEntry)) {
     throw new Failure(
       `${directory} holds Apache Kafka data, which Chronik cannot open; give another directory with --data-dir. ` +
         'docs/getting-started/coming-from-kafka.md explains how to migrate topics',
@@ -29,7 +29,7 @@ export async function holdsData(directory: string, disk: Disk): Promise<boolean>
   return names.some((name) => name !== LOCK_FILE)
 }
 
-export interface ResetWorld {
+export interface ResetPrompt {
   /** Skips the confirmation (--yes). */
   readonly sure: boolean
   readonly ask: ((question: string) => Promise<boolean>) | undefined
@@ -37,42 +37,42 @@ export interface ResetWorld {
 }
 
 /** A directory to be emptied, with a test for the entries that it is expected to contain. */
-export interface ResetPart {
+export interface ResetDirectory {
   readonly path: string
   readonly isOurs: (name: string) => boolean
 }
 
 /** Whether `name` is one of the entries that a node creates at the top of its data directory. */
-export function isOfNode(name: string): boolean {
-  return OURS.test(name) || name.startsWith(WRONG_CLUSTER_FILE)
+export function isNodeDataEntry(name: string): boolean {
+  return NODE_DATA_ENTRY.test(name) || name.startsWith(WRONG_CLUSTER_FILE)
 }
 
-export async function resetData(directory: string, disk: Disk, world: ResetWorld): Promise<void> {
-  const shards = (await namesIn(directory, disk)).filter((name) => SHARD_DIRECTORY.test(name))
+export async function resetData(directory: string, disk: Disk, world: ResetPrompt): Promise<void> {
+  const shards = (await directoryEntryNames(directory, disk)).filter((name) => SHARD_DIRECTORY.test(name))
   const parts = [
-    { path: directory, isOurs: (name: string) => isOfNode(name) || shards.includes(name) },
-    ...shards.map((name) => ({ path: `${directory}/${name}`, isOurs: isOfNode })),
+    { path: directory, isOurs: (name: string) => isNodeDataEntry(name) || shards.includes(name) },
+    ...shards.map((name) => ({ path: `${directory}/${name}`, isOurs: isNodeDataEntry })),
   ]
-  return resetParts(directory, parts, disk, world)
+  return resetDirectories(directory, parts, disk, world)
 }
 
 /**
  * Empties `directory`. `parts` are the directory itself and the subdirectories in which nodes may run. Nothing is deleted unless
  * every part passes its check and can be locked.
  */
-export async function resetParts(
+export async function resetDirectories(
   directory: string,
-  parts: readonly ResetPart[],
+  parts: readonly ResetDirectory[],
   disk: Disk,
-  world: ResetWorld,
+  world: ResetPrompt,
 ): Promise<void> {
-  const names = await namesIn(directory, disk)
+  const names = await directoryEntryNames(directory, disk)
   if (names.length === 0) {
     world.say(`nothing to reset: ${directory} holds no data`)
     return
   }
   for (const { path, isOurs } of parts) {
-    const foreign = (await namesIn(path, disk)).find((name) => !isOurs(name))
+    const foreign = (await directoryEntryNames(path, disk)).find((name) => !isOurs(name))
     if (foreign === undefined) continue
     throw new Failure(`${path} holds ${foreign}, which is not a Chronik file; nothing was deleted`)
   }
@@ -95,7 +95,7 @@ function lockFor(path: string, disk: Disk): Promise<{ release(): Promise<void> }
   })
 }
 
-async function askFirst(directory: string, world: ResetWorld): Promise<void> {
+async function askFirst(directory: string, world: ResetPrompt): Promise<void> {
   if (world.ask === undefined) {
     throw new Failure(
       `there is no terminal to ask for confirmation; run the same command with --reset --yes to delete all data in ${directory}`,
@@ -105,7 +105,7 @@ async function askFirst(directory: string, world: ResetWorld): Promise<void> {
   if (!yes) throw new Failure('nothing was deleted')
 }
 
-export async function namesIn(directory: string, disk: Disk): Promise<string[]> {
+export async function directoryEntryNames(directory: string, disk: Disk): Promise<string[]> {
   const found = await disk.stat(directory)
   if (found?.kind !== 'directory') return []
   return (await disk.list(directory)).map(({ name }) => name)

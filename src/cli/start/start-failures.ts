@@ -9,20 +9,20 @@ import { NodeRemovedError } from '../../server/members/node-identity.ts'
 import { WrongClusterError } from '../../server/members/wrong-cluster.ts'
 import { OptionsError } from '../../server/options.ts'
 import { StoreError } from '../../storage/store.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { type Container, explainVolume } from './container.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { type Container, explainVolumePermissions } from './container.ts'
 import { LOCK_FILE } from './reset.ts'
 import type { NodeOptions } from '../options/start.ts'
 
 /** Returns the error to throw instead of `error`. A bug, which the user cannot fix, is returned unchanged. */
 export function explainStartFailure(error: unknown, options: NodeOptions, container?: Container): unknown {
   // A usage error has exit code 2, after which systemd does not restart the node.
-  if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usage(error.message)
+  if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usageError(error.message)
   const message =
     error instanceof NetError
       ? explainNet(error, options)
       : error instanceof DiskError
-        ? explainDisk(error, options.dataDir, container)
+        ? explainDiskError(error, options.dataDir, container)
         : error instanceof StoreError || error instanceof OptionsError || error instanceof FormationError
           ? error.message
           : undefined
@@ -30,7 +30,7 @@ export function explainStartFailure(error: unknown, options: NodeOptions, contai
 }
 
 /** If a port is in use and the data directory is locked, returns the lock error, because the real cause is a node that already runs. */
-export async function realReason(
+export async function startFailureRootCause(
   error: unknown,
   { dataDir }: Pick<NodeOptions, 'dataDir'>,
   { disk }: Pick<Env, 'disk'>,
@@ -74,14 +74,14 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
 }
 
 /** Explains why the data directory cannot be used, and what to do. */
-export function explainDisk(error: DiskError, dataDir: string, container?: Container): string {
+export function explainDiskError(error: DiskError, dataDir: string, container?: Container): string {
   const holder = /held by [^():,;]+/.exec(error.message)?.[0]
   const another = 'give another directory with --data-dir'
   switch (error.code) {
     case 'LOCKED':
       return `${dataDir} is in use, ${holder ?? 'held by another process'}; stop that node, or ${another}`
     case 'EACCES':
-      if (container !== undefined) return explainVolume(error.path, container)
+      if (container !== undefined) return explainVolumePermissions(error.path, container)
       return `this user may not write to ${error.path}; change its owner, or ${another}`
     case 'ENOSPC':
       return `no space is left on the disk of ${dataDir}; free some, or ${another}`

@@ -7,7 +7,7 @@ import type { Env } from '../../env/env.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { LifeSigns } from './supervisor-notifications.ts'
+import { SystemdNotifier } from './supervisor-notifications.ts'
 
 const MORE_TIME = 'EXTEND_TIMEOUT_USEC=60000000'
 
@@ -15,7 +15,7 @@ function rig(silenceMsMax?: number) {
   const timers = new FakeClock()
   const told: string[] = []
   const supervisor = { silenceMsMax, tell: (...news: string[]) => void told.push(news.join()) }
-  const signs = new LifeSigns({ clock: timers, timers }, supervisor)
+  const signs = new SystemdNotifier({ clock: timers, timers }, supervisor)
   let readiness: Readiness = { ready: false, reason: 'it is loading its data' }
   signs.follow(() => readiness)
   /** Returns the notifications sent within `ms` while the node is in this state. */
@@ -78,7 +78,7 @@ test('the first machine of a new cluster reports ready before the others have st
   const simulation = new Simulation(1)
   const told: string[] = []
   const peers = [1, 2, 3].map((nodeId) => ({ nodeId, host: `n${nodeId}`, port: 9192 }))
-  const start = (nodeId: number, env: Env, onReadiness?: LifeSigns['follow']): Promise<Chronik> => {
+  const start = (nodeId: number, env: Env, onReadiness?: SystemdNotifier['follow']): Promise<Chronik> => {
     const host = `n${nodeId}`
     return Chronik.start({
       env,
@@ -91,7 +91,7 @@ test('the first machine of a new cluster reports ready before the others have st
   }
   const env = simulation.host('n1').boot()
   const tell = (...news: string[]): void => void told.push(...news)
-  const signs = new LifeSigns(env, { silenceMsMax: undefined, tell })
+  const signs = new SystemdNotifier(env, { silenceMsMax: undefined, tell })
   const first = start(1, env, signs.follow)
   await simulation.run({ untilMs: simulation.nowMs + 9_500 })
   const waiting = 'STATUS=not ready: the cluster is not formed yet; it is waiting for node 2'

@@ -11,17 +11,17 @@ import type { Clock, Logger, Timer, Timers } from '../../env/env.ts'
 import { type Supervisor, takeSupervisor } from '../../env/node/supervisor.ts'
 
 /** The poll interval during startup, kept short so that readiness is reported promptly. */
-const STARTING_LOOK_MS = 100
-const LOOK_MS = 1_000
+const STARTING_POLL_MS = 100
+const POLL_MS = 1_000
 /** How long to wait for other nodes before reporting ready anyway. Several times what a restarted node needs to rejoin. */
 const WAIT_MS_MAX = 10_000
-/** While starting or stopping, the node extends systemd's timeout by `ASKED_MS` at this interval. */
-const ASK_MS = 20_000
-const ASKED_MS = 60_000
+/** While starting or stopping, the node extends systemd's timeout by `EXTEND_BY_MS` at this interval. */
+const EXTEND_INTERVAL_MS = 20_000
+const EXTEND_BY_MS = 60_000
 
 type Phase = 'starting' | 'running' | 'stopping'
 
-export class LifeSigns {
+export class SystemdNotifier {
   readonly #world: { readonly clock: Clock; readonly timers: Timers }
   readonly #supervisor: Supervisor
   #readiness: () => Readiness = () => ({ ready: false, reason: 'starting' })
@@ -37,7 +37,7 @@ export class LifeSigns {
   constructor(world: { readonly clock: Clock; readonly timers: Timers }, supervisor: Supervisor) {
     this.#world = world
     this.#supervisor = supervisor
-    this.#look()
+    this.#notify()
   }
 
   /** Sets the function that reports the node's readiness from now on. */
@@ -49,7 +49,7 @@ export class LifeSigns {
     if (this.#phase === 'stopping') return
     this.#phase = 'stopping'
     this.#lastBeatMs = -Infinity
-    this.#look('STOPPING=1')
+    this.#notify('STOPPING=1')
   }
 
   /** Records why the shutdown is delayed. The node keeps serving until the cluster can do without it. */
@@ -61,7 +61,7 @@ export class LifeSigns {
     this.#timer?.cancel()
   }
 
-  #look(...news: string[]): void {
+  #notify(...news: string[]): void {
     const { clock, timers } = this.#world
     const nowMs = clock.monotonicMs()
     const readiness = this.#readiness()
@@ -71,7 +71,7 @@ export class LifeSigns {
     }
     const status = this.#describe(readiness)
     // Rate-limit status updates, because startup passes through some states too quickly to read.
-    const isDue = news.length > 0 || nowMs - this.#statusAtMs >= LOOK_MS
+    const isDue = news.length > 0 || nowMs - this.#statusAtMs >= POLL_MS
     if (isDue && status !== this.#status) {
       this.#status = status
       this.#statusAtMs = nowMs
@@ -80,18 +80,18 @@ export class LifeSigns {
     if (nowMs - this.#lastBeatMs >= this.#beatMs) {
       this.#lastBeatMs = nowMs
       news.push('WATCHDOG=1')
-      if (this.#phase !== 'running') news.push(`EXTEND_TIMEOUT_USEC=${ASKED_MS * 1000}`)
+      if (this.#phase !== 'running') news.push(`EXTEND_TIMEOUT_USEC=${EXTEND_BY_MS * 1000}`)
     }
     if (news.length > 0) this.#supervisor.tell(...news)
     this.#timer?.cancel()
-    const lookMs = this.#phase === 'starting' ? STARTING_LOOK_MS : LOOK_MS
-    this.#timer = timers.after(Math.min(lookMs, this.#beatMs / 4), () => this.#look())
+    const lookMs = this.#phase === 'starting' ? STARTING_POLL_MS : POLL_MS
+    this.#timer = timers.after(Math.min(lookMs, this.#beatMs / 4), () => this.#notify())
   }
 
   /** The ping interval: at most half the watchdog timeout, so that one message may be late. */
   get #beatMs(): number {
     const { silenceMsMax = Infinity } = this.#supervisor
-    return Math.min(silenceMsMax / 2, this.#phase === 'running' ? Infinity : ASK_MS)
+    return Math.min(silenceMsMax / 2, this.#phase === 'running' ? Infinity : EXTEND_INTERVAL_MS)
   }
 
   #isStarted(readiness: Readiness, nowMs: number): boolean {
@@ -113,10 +113,10 @@ export class LifeSigns {
 }
 
 /** Returns undefined if this process has no supervisor to notify. */
-export function lifeSigns(
+export function createSystemdNotifier(
   environment: Record<string, string | undefined>,
   env: { readonly clock: Clock; readonly timers: Timers; readonly log: Logger },
-): LifeSigns | undefined {
+): SystemdNotifier | undefined {
   const supervisor = takeSupervisor(environment, env.log)
-  return supervisor && new LifeSigns(env, supervisor)
+  return supervisor && new SystemdNotifier(env, supervisor)
 }

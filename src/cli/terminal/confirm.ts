@@ -1,13 +1,13 @@
 // Asks for confirmation before a command deletes something.
 
 import type { Command } from 'commander'
-import type { DataWorld } from '../data-world.ts'
-import { Failure, usage } from '../../base/failure.ts'
-import { suggestedAgain } from './suggestion.ts'
+import type { CliContext } from '../data-world.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { suggestedRerun } from './suggestion.ts'
 
 /** `command` is the running command, which has `--yes`. Fails if there is no terminal, or the answer is no. */
 export async function confirm(
-  world: Pick<DataWorld, 'ask' | 'environment'>,
+  world: Pick<CliContext, 'ask' | 'environment'>,
   {
     question,
     command,
@@ -15,8 +15,8 @@ export async function confirm(
   }: { readonly question: string; readonly command: Command; readonly nothing?: string },
 ): Promise<void> {
   if (world.ask === undefined) {
-    const line = suggestedAgain(world, command, '--yes')
-    throw usage(`${nothing}: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`)
+    const line = suggestedRerun(world, command, '--yes')
+    throw usageError(`${nothing}: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`)
   }
   if (await world.ask(`${question} This can't be undone. [y/N] `)) return
   throw new Failure(nothing)

@@ -1,14 +1,14 @@
 // Quotes words for bash and zsh, so that a printed command does the same when it is pasted.
 
-import { visibleText } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 
 export function shellWord(word: string): string {
   // zsh expands a leading `=`.
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word
-  if (visibleText(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`
+  if (escapeControlCharacters(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`
   // Control characters must not reach the terminal. Their bytes, unlike \u escapes, do not depend on the locale.
   const escaped = word.replaceAll(/[^]/gu, (one) => {
-    if (visibleText(one) === one && !`'\\!`.includes(one)) return one
+    if (escapeControlCharacters(one) === one && !`'\\!`.includes(one)) return one
     return Buffer.from(one).toString('hex').replaceAll(/../g, '\\x$&')
   })
   return `$'${escaped}'`

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { suggested, suggestedBackupList, suggestedDev } from './suggestion.ts'
+import { suggestedCommand, suggestedBackupList, suggestedDev } from './suggestion.ts'
 
 test('a suggestion has the options that select the cluster for its command', () => {
   const world = { environment: { CHRONIK_CLUSTER_HTTP: 'h:1', CHRONIK_HTTP_TOKEN_FILE: 'token' } }
   const given = { bootstrap: 'k:1', profile: 'my prod' }
   assert.equal(
-    suggested(world, given, 'group describe', 'a$b'),
+    suggestedCommand(world, given, 'group describe', 'a$b'),
     `"chronik group describe 'a$b' --bootstrap k:1 --profile 'my prod'"`,
   )
-  assert.equal(suggested(world, {}, 'cluster status'), '"chronik cluster status --http h:1 --token-file token"')
+  assert.equal(suggestedCommand(world, {}, 'cluster status'), '"chronik cluster status --http h:1 --token-file token"')
   assert.equal(suggestedDev('chronik', 'kill 1', 'a b'), `"chronik dev kill 1 --data-dir 'a b'"`)
 })
 

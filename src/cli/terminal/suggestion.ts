@@ -8,11 +8,11 @@ import {
   HTTP_ENVIRONMENT,
   TOKEN_ENVIRONMENT,
 } from '../connect/access-variables.ts'
-import { HIDDEN } from '../../base/redaction.ts'
-import type { DataWorld } from '../data-world.ts'
+import { REDACTED } from '../../base/redaction.ts'
+import type { CliContext } from '../data-world.ts'
 import { shellLine } from './shell-words.ts'
 
-type World = Pick<DataWorld, 'environment'>
+type World = Pick<CliContext, 'environment'>
 
 /** The options that select a cluster. */
 export interface ClusterSelection {
@@ -40,7 +40,7 @@ const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier']
  * Formats another command for the same cluster, in double quotes: `"chronik topic list --bootstrap host:9092"`. `words` are the
  * command's name and options, and `operands` its positional arguments.
  */
-export function suggested(
+export function suggestedCommand(
   world: World,
   given: ClusterSelection,
   words: string,
@@ -72,7 +72,7 @@ export function suggestedBackupList(given: {
 /** Redacts a secret value, because messages end up in logs. The user has to type it again. */
 function withoutSecret(pair: string): string {
   const [name = ''] = pair.split('=', 1)
-  return /secret|password/i.test(name) ? `${name}=${HIDDEN}` : pair
+  return /secret|password/i.test(name) ? `${name}=${REDACTED}` : pair
 }
 
 /** A `chronik dev` command for the cluster in `dataDir`, in double quotes. `program` is how chronik is started. */
@@ -82,7 +82,7 @@ export function suggestedDev(program: string, words: string, dataDir: string | u
 }
 
 /** Formats the running command with all its arguments and options, followed by `more`. */
-export function suggestedAgain(world: World, command: Command, ...more: readonly string[]): string {
+export function suggestedRerun(world: World, command: Command, ...more: readonly string[]): string {
   const path: Command[] = []
   for (let at: Command | null = command; at !== null; at = at.parent) path.unshift(at)
   const given = command.optsWithGlobals<ClusterSelection>()

@@ -1,12 +1,12 @@
 // Formats a table for the terminal, with columns sized to fit and numbers right-aligned.
 
-import { visibleText } from '../../base/visible-text.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
 
 export type Cell = string | number
 
 export function textTable(head: readonly string[], given: readonly (readonly Cell[])[]): string {
   // Escape control characters, because clients choose group names, user names and client ids.
-  const rows = given.map((row) => row.map((cell) => (typeof cell === 'string' ? visibleText(cell) : cell)))
+  const rows = given.map((row) => row.map((cell) => (typeof cell === 'string' ? escapeControlCharacters(cell) : cell)))
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map((row) => String(row[column] ?? '').length)),
   )

@@ -22,14 +22,14 @@ import { command as schema } from '../commands/schema.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as user } from '../commands/user.ts'
 import { commands } from '../commands.ts'
-import type { BackupWorld } from '../backup/backup-options.ts'
+import type { BackupCliContext } from '../backup/backup-options.ts'
 import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
 import { withTerminalText } from '../terminal/terminal-text.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { withStandardError } from './run-one.ts'
 
-export interface Run {
+export interface CommandRunResult {
   readonly code: number
   readonly out: string
   /** The messages to the user, one per line. */
@@ -37,7 +37,7 @@ export interface Run {
   readonly progress: readonly string[]
 }
 
-export interface Setting {
+export interface CommandRunSetup {
   readonly input?: readonly string[]
   /** Simulates input from a file, and a terminal that shows progress. */
   readonly file?: Uint8Array
@@ -56,14 +56,18 @@ export interface Setting {
   readonly callHttp?: typeof callHttp
 }
 
-export type RunCommand = (args: string | readonly string[], setting?: Setting) => Promise<Run>
+export type RunCommand = (args: string | readonly string[], setting?: CommandRunSetup) => Promise<CommandRunResult>
 
 /** Runs command lines against a node. */
 export function commandsFor(bootstrap: string): RunCommand {
   return (args, setting = {}) => run(bootstrap, args, setting)
 }
 
-async function run(bootstrap: string, args: string | readonly string[], setting: Setting): Promise<Run> {
+async function run(
+  bootstrap: string,
+  args: string | readonly string[],
+  setting: CommandRunSetup,
+): Promise<CommandRunResult> {
   const written: string[] = []
   const said: string[] = []
   const progress: string[] = []
@@ -80,7 +84,7 @@ async function run(bootstrap: string, args: string | readonly string[], setting:
   }
   const { answer, file } = setting
   const secrets = setting.secrets && [...setting.secrets]
-  const world: BackupWorld = {
+  const world: BackupCliContext = {
     workingDirectory: '/',
     absolute: (path: string) => absolutePath(path, { workingDirectory: process.cwd() }),
     callHttp: setting.callHttp ?? callHttp,

@@ -8,15 +8,15 @@ import { command as group } from '../commands/group.ts'
 import { command as produce } from '../commands/produce.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as transaction } from '../commands/transaction.ts'
-import type { DataWorld } from '../data-world.ts'
+import type { CliContext } from '../data-world.ts'
 
-export interface SimSetting {
+export interface SimCommandSetup {
   readonly input?: string
   /** Keeps standard input open after `input`. */
   readonly open?: boolean
   /** Simulates a closed output pipe. */
   readonly brokenPipe?: boolean
-  readonly startJob?: DataWorld['startJob']
+  readonly startJob?: CliContext['startJob']
   /** If set, every program fails to run with this reason. */
   readonly programProblem?: string
 }
@@ -49,18 +49,18 @@ export class SimCommands {
     this.#cluster = cluster
   }
 
-  run(line: string, setting: SimSetting = {}): Promise<SimResult> {
+  run(line: string, setting: SimCommandSetup = {}): Promise<SimResult> {
     return this.start(line, setting).result()
   }
 
   /** Runs a command, asserts that it succeeds, and returns its output. */
-  async out(line: string, setting: SimSetting = {}): Promise<string> {
+  async out(line: string, setting: SimCommandSetup = {}): Promise<string> {
     const { code, out, said } = await this.run(line, setting)
     assert.equal(code, 0, `${line}: ${said}`)
     return out
   }
 
-  start(line: string, setting: SimSetting = {}): SimProcess {
+  start(line: string, setting: SimCommandSetup = {}): SimProcess {
     const host = this.#cluster.simulation.host(`shell-${++this.#started}`)
     const [out, said] = [[] as string[], [] as string[]]
     const inputEnded = Promise.withResolvers<void>()
@@ -73,7 +73,7 @@ export class SimCommands {
         return Promise.resolve()
       },
     }
-    const world: DataWorld = {
+    const world: CliContext = {
       environment: { CHRONIK_BOOTSTRAP: 'node-1:9092' },
       env: host.boot(),
       absolute: (path) => path,

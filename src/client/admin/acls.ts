@@ -4,17 +4,17 @@ import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import { describeAcls } from '../../protocol/messages/describe-acls.ts'
 import type { AclBinding, AclBindingFilter } from '../../security/acl-binding.ts'
-import { atController } from './topics.ts'
+import { callController } from './topics.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
-export const asCreation = ({ patternType, permission, ...rule }: AclBinding) => ({
+export const toAclCreation = ({ patternType, permission, ...rule }: AclBinding) => ({
   ...rule,
   resourcePatternType: patternType,
   permissionType: permission,
 })
 
-export const asFilter = (filter: AclBindingFilter) => ({
+export const toAclRequestFilter = (filter: AclBindingFilter) => ({
   resourceTypeFilter: filter.resourceType,
   resourceNameFilter: filter.resourceName,
   patternTypeFilter: filter.patternType,
@@ -26,8 +26,8 @@ export const asFilter = (filter: AclBindingFilter) => ({
 
 /** Like every request function in this file, throws KafkaError or RequestError. */
 export function findAcls(cluster: Cluster, filter: AclBindingFilter): Promise<AclBinding[]> {
-  return atController(cluster, true, async (connection) => {
-    const answer = await connection.request(describeAcls, () => asFilter(filter))
+  return callController(cluster, true, async (connection) => {
+    const answer = await connection.request(describeAcls, () => toAclRequestFilter(filter))
     throwIfError(answer.errorCode, 'list ACLs', answer.errorMessage)
     return answer.resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
       acls.map(({ principal, host, operation, permissionType: permission }) => ({
@@ -45,8 +45,8 @@ export function findAcls(cluster: Cluster, filter: AclBindingFilter): Promise<Ac
 
 /** Idempotent: ACLs that already exist are unaffected. */
 export async function addAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
-  await atController(cluster, true, async (connection) => {
-    const answer = await connection.request(createAcls, () => ({ creations: rules.map(asCreation) }))
+  await callController(cluster, true, async (connection) => {
+    const answer = await connection.request(createAcls, () => ({ creations: rules.map(toAclCreation) }))
     for (const { errorCode, errorMessage } of answer.results) {
       throwIfError(errorCode, 'add ACLs', errorMessage)
     }
@@ -55,8 +55,8 @@ export async function addAcls(cluster: Cluster, rules: readonly AclBinding[]): P
 
 /** Deletes exactly these ACLs. Those that no longer exist are ignored. */
 export async function removeAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
-  await atController(cluster, true, async (connection) => {
-    const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(asFilter) }))
+  await callController(cluster, true, async (connection) => {
+    const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(toAclRequestFilter) }))
     for (const { errorCode, errorMessage } of answer.filterResults) {
       throwIfError(errorCode, 'remove ACLs', errorMessage)
     }

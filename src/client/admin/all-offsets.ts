@@ -6,12 +6,12 @@ import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AclOperation } from '../../security/rights.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
-import { type Cluster, type NodeInfo, SILENT_MS } from '../cluster.ts'
+import { type Cluster, type NodeInfo, NODE_SILENCE_MS } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { raceTimeout } from '../../env/retry.ts'
-import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
+import { type GroupsOfNode, groupsOfNode, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
 
-export interface CommittedOfGroup {
+export interface GroupCommittedOffsets {
   readonly group: string
   /** For a share group, the offsets are start offsets. */
   readonly isShareGroup: boolean
@@ -51,7 +51,10 @@ const NODE_SILENT_MS_MAX = 5_000
  * Returns the offsets of all groups, sorted by group id. Throws KafkaError or RequestError, which is transient while groups move
  * between nodes. With `requireStable`, an offset that an open transaction may change is `UNSTABLE_OFFSET` (KIP-447).
  */
-export async function allCommitted(cluster: Cluster, options: OffsetsOptions = {}): Promise<CommittedOfGroup[]> {
+export async function fetchAllGroupOffsets(
+  cluster: Cluster,
+  options: OffsetsOptions = {},
+): Promise<GroupCommittedOffsets[]> {
   const { nodes } = await cluster.refresh([])
   let failure: unknown
   const asked = nodes.map((node) =>
@@ -63,7 +66,7 @@ export async function allCommitted(cluster: Cluster, options: OffsetsOptions = {
   const lists = found.map(({ list }) => list)
   // A user who may not describe the offsets topic can't tell whether a silent node coordinates groups.
   const isUnproven = found.length < nodes.length && lists.some(({ isHidden }) => isHidden)
-  if (!isComplete(lists) || isUnproven || found.length === 0) {
+  if (!coversAllCoordinatorPartitions(lists) || isUnproven || found.length === 0) {
     const missing = 'some groups have no coordinator'
     failure ??= new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
     if (options.onFailure === undefined) throw failure
@@ -85,7 +88,7 @@ async function unlessSilent<T>(
   const asked = ask(connection)
   for (;;) {
     const leftMs = NODE_SILENT_MS_MAX - connection.silentMs
-    const found = await raceTimeout(timers, asked, Math.max(SILENT_MS / 10, leftMs))
+    const found = await raceTimeout(timers, asked, Math.max(NODE_SILENCE_MS / 10, leftMs))
     if (found !== undefined) return found
     // On a slow network the responses may queue behind a large fetch.
     if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node)) return undefined
@@ -96,11 +99,11 @@ async function committedAt(
   connection: BrokerConnection,
   node: NodeInfo,
   options: OffsetsOptions,
-): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly CommittedOfGroup[] }> {
+): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly GroupCommittedOffsets[] }> {
   await checkSeesAll(connection)
   const list = await groupsOfNode(connection, node.id)
   // Pipelined, so that the round trips do not add up.
-  const asked: Promise<CommittedOfGroup[]>[] = []
+  const asked: Promise<GroupCommittedOffsets[]>[] = []
   for (let i = 0; i < list.groups.length; i += GROUPS_AT_ONCE) {
     const some = list.groups.slice(i, i + GROUPS_AT_ONCE)
     const shared = some.filter(isShareGroup).map(({ groupId }) => groupId)
@@ -141,7 +144,7 @@ async function committedBy(
   connection: BrokerConnection,
   groupIds: readonly string[],
   options: OffsetsOptions,
-): Promise<CommittedOfGroup[]> {
+): Promise<GroupCommittedOffsets[]> {
   const { requireStable = false } = options
   const isStrict = requireStable || options.onFailure !== undefined
   const groups = await fetchOffsets(connection, groupIds, requireStable)
@@ -175,7 +178,7 @@ async function startOffsetsOf(
   connection: BrokerConnection,
   groupIds: readonly string[],
   options: OffsetsOptions,
-): Promise<CommittedOfGroup[]> {
+): Promise<GroupCommittedOffsets[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
   }))
@@ -201,8 +204,8 @@ async function startOffsetsOf(
 function readEach<Group extends { readonly groupId: string; readonly errorCode: number }>(
   groups: readonly Group[],
   { onFailure }: OffsetsOptions,
-  read: (group: Group) => CommittedOfGroup,
-): CommittedOfGroup[] {
+  read: (group: Group) => GroupCommittedOffsets,
+): GroupCommittedOffsets[] {
   return groups.filter(stillExists).flatMap((group) => {
     try {
       return [read(group)]

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'
-import { NOT_REQUESTED } from '../../security/authorized-operations.ts'
+import { AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
 import { AclOperation } from '../../security/rights.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -15,7 +15,7 @@ const OPERATIONS_SINCE = { describeGroups: 3, metadata: 8 } as const
 const NEEDS_READ = 'the ACL operation Read is required'
 
 const lacksRead = (operations: number): boolean =>
-  operations !== NOT_REQUESTED && (operations & (1 << AclOperation.read)) === 0
+  operations !== AUTHORIZED_OPERATIONS_OMITTED && (operations & (1 << AclOperation.read)) === 0
 
 /** Throws the KafkaError that the commit would get, or RequestError. The check passes if the broker is too old to report ACLs. */
 export function checkMayCommit(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void> {

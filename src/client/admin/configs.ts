@@ -4,7 +4,7 @@ import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
-import { atController } from './topics.ts'
+import { callController } from './topics.ts'
 import type { Cluster } from '../cluster.ts'
 
 export interface ConfigResource {
@@ -75,7 +75,7 @@ function describeSome(
   names: readonly string[],
   returnsErrors: boolean,
 ): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
-  return atController(cluster, true, async (connection) => {
+  return callController(cluster, true, async (connection) => {
     const { results } = await connection.request(describeConfigs, () => ({
       resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys: null })),
     }))
@@ -101,7 +101,7 @@ export async function alterConfig(
   resource: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  await atController(cluster, true, async (connection) => {
+  await callController(cluster, true, async (connection) => {
     const answer = await connection.request(incrementalAlterConfigs, () => ({
       resources: [
         {

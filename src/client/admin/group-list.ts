@@ -32,7 +32,7 @@ const OFFSETS_TOPIC = '__consumer_offsets'
 
 /** Lists the groups that one node coordinates. Throws KafkaError if the node has just taken over or has lost its majority. */
 export async function groupsOfNode(connection: BrokerConnection, nodeId: number): Promise<GroupsOfNode> {
-  const { value, ...coverage } = await whileLeading(connection, nodeId, OFFSETS_TOPIC, async () => {
+  const { value, ...coverage } = await withLedPartitions(connection, nodeId, OFFSETS_TOPIC, async () => {
     const { errorCode, groups } = await connection.request(listGroups, () => ({}))
     throwIfError(errorCode, `groups of node ${nodeId}`)
     return groups
@@ -49,7 +49,7 @@ export async function groupsOfNode(connection: BrokerConnection, nodeId: number)
 }
 
 /** Runs `ask`, and returns its result with the partitions of the coordinator topic that the node led throughout. */
-export async function whileLeading<T>(
+export async function withLedPartitions<T>(
   connection: BrokerConnection,
   nodeId: number,
   topic: string,
@@ -68,7 +68,7 @@ export async function whileLeading<T>(
 }
 
 /** Whether the lists together cover every partition of the coordinator topic. */
-export function isComplete<List extends Coverage>(lists: readonly List[]): boolean {
+export function coversAllCoordinatorPartitions<List extends Coverage>(lists: readonly List[]): boolean {
   const led = new Set(lists.flatMap((list) => [...list.led]))
   return led.size >= Math.max(0, ...lists.map(({ partitions }) => partitions))
 }

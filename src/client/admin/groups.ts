@@ -7,12 +7,12 @@ import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
 import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
-import { groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
+import { groupsOfNode, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from '../consumer/group-offsets.ts'
-import { findOffsets, keyOf, lagBehind, type TopicPartition } from '../partition-offsets.ts'
-import { repeatedChange } from './repeated-change.ts'
+import { findOffsets, clientPartitionKey, lagBehind, type TopicPartition } from '../partition-offsets.ts'
+import { retrySafeChange } from './repeated-change.ts'
 import { retrying } from '../retrying.ts'
-import type { QueueProgress } from '../share/admin-share-offsets.ts'
+import type { SharePartitionProgress } from '../share/admin-share-offsets.ts'
 
 export interface GroupProgress extends TopicPartition {
   /** The committed offset. Null if there is none, in which case a member starts according to its `auto.offset.reset`. */
@@ -41,7 +41,7 @@ export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
   return retrying(cluster, { timeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
     const lists = await Promise.all(nodes.map(async (node) => groupsOfNode(await cluster.connectionTo(node), node.id)))
-    if (!isComplete(lists)) {
+    if (!coversAllCoordinatorPartitions(lists)) {
       throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'some groups have no coordinator')
     }
     const groups = new Map(lists.flatMap((list) => list.groups.map((one) => [one.groupId, one])))
@@ -90,22 +90,22 @@ export async function groupProgress(
   const uncommitted = await uncommittedPartitions(cluster, committed, assigned)
   const ends = await findOffsets(
     cluster,
-    (await existingOf(cluster, committed)).map(({ topic, partition, offset }) => ({
+    (await filterExistingPartitions(cluster, committed)).map(({ topic, partition, offset }) => ({
       topic,
       partition,
       at: 'end',
       lagFrom: offset,
     })),
   )
-  const endOf = new Map(ends.map((end) => [keyOf(end), end]))
+  const endOf = new Map(ends.map((end) => [clientPartitionKey(end), end]))
   return [
     ...committed.map(({ topic, partition, offset }): GroupProgress => {
-      const end = endOf.get(keyOf({ topic, partition }))
+      const end = endOf.get(clientPartitionKey({ topic, partition }))
       const lag = end === undefined ? null : lagBehind(end, offset)
       return { topic, partition, committed: offset, end: end?.offset ?? null, lag }
     }),
     ...uncommitted.map((one): GroupProgress => ({ ...one, committed: null, lag: null })),
-  ].toSorted(byPlace)
+  ].toSorted(compareTopicPartitions)
 }
 
 /** Returns the partitions without a committed offset, among all topics that have a committed or assigned partition. */
@@ -127,12 +127,12 @@ export async function uncommittedPartitions(
       cluster,
       led.map((one) => ({ ...one, at })),
     )
-    return new Map(found.map((one) => [keyOf(one), one.offset]))
+    return new Map(found.map((one) => [clientPartitionKey(one), one.offset]))
   }
   const starts = await find('beginning')
   const ends = await find('end')
   return partitions.map((at) => {
-    const [start, end] = [starts.get(keyOf(at)), ends.get(keyOf(at))]
+    const [start, end] = [starts.get(clientPartitionKey(at)), ends.get(clientPartitionKey(at))]
     const retained = start === undefined || end === undefined ? null : Math.max(0, end - start)
     return { ...at, end: end ?? null, retained }
   })
@@ -155,7 +155,7 @@ export function partitionsWithoutCommit(
 }
 
 /** The empty progress of a partition for which a share group has no state. */
-export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgress {
+export function emptyShareProgress({ topic, partition }: TopicPartition): SharePartitionProgress {
   return {
     topic,
     partition,
@@ -170,7 +170,10 @@ export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgr
 }
 
 /** Filters out the partitions that no longer exist. */
-export async function existingOf<T extends TopicPartition>(cluster: Cluster, partitions: readonly T[]): Promise<T[]> {
+export async function filterExistingPartitions<T extends TopicPartition>(
+  cluster: Cluster,
+  partitions: readonly T[],
+): Promise<T[]> {
   await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     cluster.refresh([...new Set(partitions.map(({ topic }) => topic))]),
   )
@@ -178,7 +181,7 @@ export async function existingOf<T extends TopicPartition>(cluster: Cluster, par
 }
 
 /** Orders by topic name (by code unit), then by partition. */
-export function byPlace(a: TopicPartition, b: TopicPartition): number {
+export function compareTopicPartitions(a: TopicPartition, b: TopicPartition): number {
   return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1
 }
 
@@ -190,5 +193,5 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
     for (const { errorCode } of answer.results) throwIfError(errorCode, `delete group ${groupId}`)
   }
   const timeoutMs = cluster.requestTimeoutMs
-  await coordinator.call({ timeoutMs }, repeatedChange('GROUP_ID_NOT_FOUND', remove))
+  await coordinator.call({ timeoutMs }, retrySafeChange('GROUP_ID_NOT_FOUND', remove))
 }

@@ -3,7 +3,7 @@
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { byLeader, byTopic, keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { groupByLeader, byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import { retrying } from '../retrying.ts'
 
 export interface PartitionSizes {
@@ -17,14 +17,14 @@ export interface PartitionSizes {
   } | null
 }
 
-/** Returns the sizes keyed by `keyOf`. Requires the Describe ACL on the cluster. Throws KafkaError, RequestError. */
-export function sizesOf(
+/** Returns the sizes keyed by `clientPartitionKey`. Requires the Describe ACL on the cluster. Throws KafkaError, RequestError. */
+export function describePartitionSizes(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, PartitionSizes>> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const sizes = new Map<string, PartitionSizes>()
-    for (const [node, led] of await byLeader(cluster, partitions)) {
+    for (const [node, led] of await groupByLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)
       const answer = await connection.request(describeLogDirs, () => ({
         topics: byTopic(led).map(([topic, some]) => ({ topic, partitions: some.map(({ partition }) => partition) })),
@@ -34,7 +34,7 @@ export function sizesOf(
         throwIfError(errorCode, 'sizes of partitions')
         for (const { name: topic, partitions: found } of topics) {
           for (const { partitionIndex: partition, partitionSize: diskBytes, tier } of found) {
-            sizes.set(keyOf({ topic, partition }), { diskBytes, tier: tier.end < 0 ? null : tier })
+            sizes.set(clientPartitionKey({ topic, partition }), { diskBytes, tier: tier.end < 0 ? null : tier })
           }
         }
       }

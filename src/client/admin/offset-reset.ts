@@ -2,10 +2,10 @@
 
 import type { Cluster } from '../cluster.ts'
 import type { CommittedOffset } from '../consumer/group-offsets.ts'
-import { findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 
 /** The target of a reset: the log start, the end, an offset, the first record at or after a time, or a relative shift. */
-export type ResetTo =
+export type OffsetResetTarget =
   | 'earliest'
   | 'latest'
   | { readonly offset: number }
@@ -25,9 +25,9 @@ export async function planReset(
   cluster: Cluster,
   committed: readonly CommittedOffset[],
   partitions: readonly TopicPartition[],
-  to: ResetTo,
+  to: OffsetResetTarget,
 ): Promise<PlannedOffset[]> {
-  const offsetOf = new Map(committed.map((one) => [keyOf(one), one.offset]))
+  const offsetOf = new Map(committed.map((one) => [clientPartitionKey(one), one.offset]))
   type At = Parameters<typeof findOffsets>[1][number]['at']
   const offsetsAt = async (at: At): Promise<readonly number[]> => {
     const found = await findOffsets(
@@ -41,14 +41,14 @@ export async function planReset(
   // Fetch the end offsets last, so that no offset found earlier is beyond them.
   const ends = await offsetsAt('end')
   return partitions.map(({ topic, partition }, i) => {
-    const from = offsetOf.get(keyOf({ topic, partition })) ?? null
+    const from = offsetOf.get(clientPartitionKey({ topic, partition })) ?? null
     const there = { start: starts[i]!, end: ends[i]!, atTime: atTime?.[i] }
     return { topic, partition, from, to: targetOf(to, from, there), end: there.end }
   })
 }
 
 function targetOf(
-  to: ResetTo,
+  to: OffsetResetTarget,
   from: number | null,
   there: { readonly start: number; readonly end: number; readonly atTime: number | undefined },
 ): number | null {

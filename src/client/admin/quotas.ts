@@ -3,7 +3,7 @@
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import { describeClientQuotas } from '../../protocol/messages/describe-client-quotas.ts'
 import { type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
-import { atController } from './topics.ts'
+import { callController } from './topics.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
@@ -14,7 +14,7 @@ export interface ListedQuotas {
 
 /** Returns all quotas, sorted by entity. Like `alterQuotas`, throws KafkaError or RequestError. */
 export function listQuotas(cluster: Cluster): Promise<ListedQuotas[]> {
-  return atController(cluster, true, async (connection) => {
+  return callController(cluster, true, async (connection) => {
     const everything = { components: [], strict: false }
     const answer = await connection.request(describeClientQuotas, () => everything)
     throwIfError(answer.errorCode, 'list quotas', answer.errorMessage)
@@ -33,7 +33,7 @@ export async function alterQuotas(
   entity: QuotaEntity,
   changes: Readonly<Record<string, number | null>>,
 ): Promise<void> {
-  await atController(cluster, true, async (connection) => {
+  await callController(cluster, true, async (connection) => {
     const { entries } = await connection.request(alterClientQuotas, () => ({
       entries: [
         {

@@ -2,7 +2,7 @@
 
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
 import { listPartitionReassignments } from '../../protocol/messages/list-partition-reassignments.ts'
-import { atController } from './topics.ts'
+import { callController } from './topics.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
@@ -19,7 +19,7 @@ export async function reassignPartitions(
   targets: readonly PartitionTarget[],
 ): Promise<void> {
   const partitions = targets.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas }))
-  await atController(cluster, true, async (connection) => {
+  await callController(cluster, true, async (connection) => {
     const response = await connection.request(alterPartitionReassignments, () => ({
       timeoutMs: cluster.requestTimeoutMs,
       topics: [{ name: topic, partitions }],
@@ -33,7 +33,7 @@ export async function reassignPartitions(
 
 /** The targets of the partitions that are being reassigned, by topic. */
 export function listReassignments(cluster: Cluster): Promise<ReadonlyMap<string, readonly PartitionTarget[]>> {
-  return atController(cluster, true, async (connection) => {
+  return callController(cluster, true, async (connection) => {
     const response = await connection.request(listPartitionReassignments, () => ({
       timeoutMs: cluster.requestTimeoutMs,
       topics: null,

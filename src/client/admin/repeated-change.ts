@@ -10,7 +10,7 @@ const UNDECIDED: readonly ErrorName[] = ['REQUEST_TIMED_OUT', 'NOT_COORDINATOR',
  * Wraps the attempts of one change. After an attempt with an unknown outcome, the error `doneIf` means that the change took effect,
  * and the result is undefined. Before any such attempt, that error is thrown as usual.
  */
-export function repeatedChange<Argument, Result>(
+export function retrySafeChange<Argument, Result>(
   doneIf: ErrorName,
   attempt: (argument: Argument) => Promise<Result>,
 ): (argument: Argument) => Promise<Result | undefined> {

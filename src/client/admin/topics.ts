@@ -11,8 +11,8 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, TopicInfo } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
-import { byLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
-import { repeatedChange } from './repeated-change.ts'
+import { groupByLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
+import { retrySafeChange } from './repeated-change.ts'
 import { retrying } from '../retrying.ts'
 
 /** Why a node refuses DeleteRecords with POLICY_VIOLATION; that response has no message. */
@@ -84,9 +84,9 @@ export async function createTopic(
   }
   const answer =
     options.repeat === true
-      ? ((await atController(cluster, true, repeatedChange('TOPIC_ALREADY_EXISTS', create))) ??
+      ? ((await callController(cluster, true, retrySafeChange('TOPIC_ALREADY_EXISTS', create))) ??
         (await foundAsCreated(cluster, topic)))
-      : await atController(cluster, false, create)
+      : await callController(cluster, false, create)
   const { topicId, numPartitions } = answer
   if (options.validateOnly !== true) replaced(topicId)
   return { name, topicId, partitions: numPartitions, replicationFactor: answer.replicationFactor }
@@ -120,7 +120,7 @@ async function hasConfigs(
 ): Promise<boolean> {
   const configurationKeys = Object.keys(wanted)
   if (configurationKeys.length === 0) return true
-  const { results } = await atController(cluster, true, (connection) =>
+  const { results } = await callController(cluster, true, (connection) =>
     connection.request(describeConfigs, () => ({
       resources: [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys }],
     })),
@@ -144,11 +144,11 @@ export async function growTopic(
     }))
     return checked(response.results[0], `add partitions to topic ${name}`)
   }
-  const attempt = repeat ? repeatedChange('INVALID_PARTITIONS', grow) : grow
-  if ((await atController(cluster, repeat, attempt)) !== undefined) return
+  const attempt = repeat ? retrySafeChange('INVALID_PARTITIONS', grow) : grow
+  if ((await callController(cluster, repeat, attempt)) !== undefined) return
   const [found] = await describeTopics(cluster, [name])
   // The count was refused for another reason. Send the request once more to get that error.
-  if (found!.partitions.length !== count) await atController(cluster, false, grow)
+  if (found!.partitions.length !== count) await callController(cluster, false, grow)
 }
 
 /** The first DeleteTopics version that can identify topics by id, and has nullable names. */
@@ -172,7 +172,7 @@ export async function deleteTopic(
     }))
     return checked(response.responses[0], `delete topic ${name}`)
   }
-  await atController(cluster, isById, isById ? repeatedChange('UNKNOWN_TOPIC_ID', remove) : remove)
+  await callController(cluster, isById, isById ? retrySafeChange('UNKNOWN_TOPIC_ID', remove) : remove)
   replaced()
 }
 
@@ -191,7 +191,7 @@ export async function deleteRecordsBefore(
   const timeoutMs = cluster.requestTimeoutMs
   return retrying(cluster, { timeoutMs }, async () => {
     const done: (TopicPartition & { readonly logStart: number })[] = []
-    for (const [node, wanted] of await byLeader(cluster, partitions)) {
+    for (const [node, wanted] of await groupByLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)
       const answer = await connection.request(deleteRecords, () => ({
         topics: byTopic(wanted).map(([name, list]) => ({
@@ -214,7 +214,7 @@ export async function deleteRecordsBefore(
 }
 
 /** Runs `attempt` against the controller with retries, and looks the controller up again after each failure. */
-export async function atController<T>(
+export async function callController<T>(
   cluster: Cluster,
   repeatable: boolean,
   attempt: (connection: BrokerConnection) => Promise<T>,

@@ -4,16 +4,16 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
 import { describeUserScramCredentials } from '../../protocol/messages/describe-user-scram-credentials.ts'
 import {
-  saltedForAll,
+  saltPasswordForAllMechanisms,
   SCRAM_MECHANISMS,
   type ScramMechanism,
   scramMechanismOf,
 } from '../../security/sasl/scram-credential.ts'
-import { atController } from './topics.ts'
+import { callController } from './topics.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
-import { repeatedChange } from './repeated-change.ts'
+import { retrySafeChange } from './repeated-change.ts'
 
 export interface ListedUser {
   readonly name: string
@@ -22,7 +22,7 @@ export interface ListedUser {
 
 /** Returns the users, sorted by name. Throws KafkaError, RequestError. */
 export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
-  return atController(cluster, true, async (connection) => {
+  return callController(cluster, true, async (connection) => {
     const answer = await connection.request(describeUserScramCredentials, () => ({ users: null }))
     throwIfError(answer.errorCode, 'list of users', answer.errorMessage)
     const users = answer.results.map(({ user: name, credentialInfos }) => ({
@@ -38,7 +38,7 @@ export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
 
 /** Creates or updates the user's credentials for every SCRAM mechanism. The password is not sent. Throws KafkaError, RequestError. */
 export async function setPassword(cluster: Cluster, name: string, password: string): Promise<void> {
-  const upsertions = saltedForAll(password, (bytes) => cluster.env.random.bytes(bytes)).map(
+  const upsertions = saltPasswordForAllMechanisms(password, (bytes) => cluster.env.random.bytes(bytes)).map(
     ({ mechanism, ...salted }) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...salted }),
   )
   await alter(cluster, name, { upsertions, deletions: [] })
@@ -77,5 +77,5 @@ function alterAtOnce(cluster: Cluster, name: string, changes: Changes): Promise<
       throwIfError(errorCode, `user ${name}`, errorMessage)
     }
   }
-  return atController(cluster, true, repeatedChange('RESOURCE_NOT_FOUND', change))
+  return callController(cluster, true, retrySafeChange('RESOURCE_NOT_FOUND', change))
 }

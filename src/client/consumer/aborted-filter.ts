@@ -4,18 +4,18 @@ import { exactProducerIdAt, isControlAt, isTransactionalAt, lastOffsetAt } from 
 import { markerAt } from '../../records/markers.ts'
 
 /** An entry of the response's list of aborted transactions. */
-export interface AbortedStart {
+export interface AbortedTransactionStart {
   readonly producerId: number | bigint
   readonly firstOffset: number
 }
 
 export class AbortedFilter {
   /** The aborted transactions that begin after the batches seen so far, in descending order, so that the next one is last. */
-  readonly #ahead: AbortedStart[]
+  readonly #ahead: AbortedTransactionStart[]
   /** The producers whose current transaction is aborted. */
   readonly #producers = new Set<number | bigint>()
 
-  constructor(aborted: readonly AbortedStart[]) {
+  constructor(aborted: readonly AbortedTransactionStart[]) {
     this.#ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
   }
 

@@ -10,11 +10,11 @@ import type { Cluster, RequestLane, NodeInfo } from '../cluster.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
 import { fetchFrom, type FetchedPartition } from './fetch-request.ts'
 import { watchLeaders } from '../leader-watch.ts'
-import { findOffsets, keyOf, type StartFrom, type TopicPartition } from '../partition-offsets.ts'
+import { findOffsets, clientPartitionKey, type StartFrom, type TopicPartition } from '../partition-offsets.ts'
 
 export interface ConsumedRecord extends LogRecord, TopicPartition {}
 
-export interface Assigned extends TopicPartition {
+export interface AssignedPartition extends TopicPartition {
   readonly from: StartFrom
 }
 
@@ -60,20 +60,20 @@ export class Consumer {
   }
 
   /** Replaces the assignment, and discards records that were fetched but not yet returned. */
-  assign(partitions: readonly Assigned[]): void {
-    this.#partitions = new Map(partitions.map((p) => [keyOf(p), progressOf(p)]))
+  assign(partitions: readonly AssignedPartition[]): void {
+    this.#partitions = new Map(partitions.map((p) => [clientPartitionKey(p), progressOf(p)]))
     this.#arrived = []
   }
 
   /** Adds partitions, or seeks in already assigned ones. Other partitions are unaffected. */
-  add(partitions: readonly Assigned[]): void {
+  add(partitions: readonly AssignedPartition[]): void {
     this.remove(partitions)
-    for (const partition of partitions) this.#partitions.set(keyOf(partition), progressOf(partition))
+    for (const partition of partitions) this.#partitions.set(clientPartitionKey(partition), progressOf(partition))
   }
 
   remove(partitions: readonly TopicPartition[]): void {
-    for (const partition of partitions) this.#partitions.delete(keyOf(partition))
-    this.#arrived = this.#arrived.filter(({ progress }) => this.#partitions.has(keyOf(progress)))
+    for (const partition of partitions) this.#partitions.delete(clientPartitionKey(partition))
+    this.#arrived = this.#arrived.filter(({ progress }) => this.#partitions.has(clientPartitionKey(progress)))
   }
 
   get assignment(): TopicPartition[] {
@@ -82,18 +82,18 @@ export class Consumer {
 
   /** The offset after the last record returned, or the start offset if none has been. Undefined until that is known. */
   position(partition: TopicPartition): number | undefined {
-    return this.#partitions.get(keyOf(partition))?.consumed
+    return this.#partitions.get(clientPartitionKey(partition))?.consumed
   }
 
   /** As of the last response. Undefined before the first. */
   highWatermark(partition: TopicPartition): number | undefined {
-    const highWatermark = this.#partitions.get(keyOf(partition))?.highWatermark
+    const highWatermark = this.#partitions.get(clientPartitionKey(partition))?.highWatermark
     return highWatermark === undefined || highWatermark < 0 ? undefined : highWatermark
   }
 
   /** As of the last response; undefined before the first. */
   lastStableOffset(partition: TopicPartition): number | undefined {
-    const offset = this.#partitions.get(keyOf(partition))?.lastStableOffset
+    const offset = this.#partitions.get(clientPartitionKey(partition))?.lastStableOffset
     return offset === undefined || offset < 0 ? undefined : offset
   }
 
@@ -227,8 +227,8 @@ export class Consumer {
   #take(partitions: readonly Progress[], answers: ReadonlyMap<string, FetchedPartition>): void {
     const failed: Progress[] = []
     for (const progress of partitions) {
-      const answer = answers.get(keyOf(progress))
-      if (this.#partitions.get(keyOf(progress)) !== progress) continue
+      const answer = answers.get(clientPartitionKey(progress))
+      if (this.#partitions.get(clientPartitionKey(progress)) !== progress) continue
       if (answer === undefined) failed.push(progress)
       else if (answer.errorCode !== 0) this.#takeError(progress, answer.errorCode, failed)
       else {
@@ -292,9 +292,9 @@ export class Consumer {
       this.#cluster.requestTimeoutMs,
       isolation,
     )
-    const offsets = new Map([...found, ...ends].map((f) => [keyOf(f), f.offset]))
+    const offsets = new Map([...found, ...ends].map((f) => [clientPartitionKey(f), f.offset]))
     for (const progress of partitions) {
-      const offset = offsets.get(keyOf(progress))
+      const offset = offsets.get(clientPartitionKey(progress))
       if (offset !== undefined) startAt(progress, offset)
     }
   }
@@ -311,7 +311,7 @@ export class Consumer {
   }
 }
 
-function progressOf({ topic, partition, from }: Assigned): Progress {
+function progressOf({ topic, partition, from }: AssignedPartition): Progress {
   const start = typeof from === 'object' && 'offset' in from ? from.offset : undefined
   return {
     topic,

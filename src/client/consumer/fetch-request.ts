@@ -5,11 +5,11 @@ import type { NetAddress } from '../../env/network.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { ATTRIBUTES_AT, crcAt, isControlAt, nextOffsetAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { BadBatchError, recordsOf, type LogRecord } from '../../records/read.ts'
-import { AbortedFilter, type AbortedStart } from './aborted-filter.ts'
+import { AbortedFilter, type AbortedTransactionStart } from './aborted-filter.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster, RequestLane } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
-import { byTopic, keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 
 export interface FetchedPartition {
   readonly errorCode: number
@@ -34,7 +34,7 @@ export async function fetchFrom(
   wanted: readonly Wanted[],
   options: ConsumerOptions,
 ): Promise<Map<string, FetchedPartition>> {
-  const offsets = new Map(wanted.map((partition) => [keyOf(partition), partition.offset]))
+  const offsets = new Map(wanted.map((partition) => [clientPartitionKey(partition), partition.offset]))
   const partitions = new Map<string, FetchedPartition>()
   const led = wanted.map((one) => ({ ...one, leaderEpoch: cluster.leaderOf(one.topic, one.partition)?.epoch ?? -1 }))
   for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
@@ -50,12 +50,12 @@ export interface FetchedBatches {
   readonly highWatermark: number
   readonly lastStableOffset: number
   /** Empty under `read_uncommitted`. */
-  readonly aborted: readonly AbortedStart[]
+  readonly aborted: readonly AbortedTransactionStart[]
   /** The raw record batches. The last one may be truncated. */
   readonly bytes: Uint8Array
 }
 
-/** Fetches raw batches, keyed by `keyOf`. A `leaderEpoch` of -1 skips the epoch check. Throws KafkaError, RequestError. */
+/** Fetches raw batches, keyed by `clientPartitionKey`. A `leaderEpoch` of -1 skips the epoch check. Throws KafkaError, RequestError. */
 export async function fetchBatches(
   cluster: Cluster,
   at: { readonly node: NetAddress; readonly lane: RequestLane },
@@ -87,11 +87,11 @@ export async function fetchBatches(
     { versionMax: FETCH_VERSION_MAX, timeoutMs: options.fetchWaitMs + ANSWER_GRACE_MS },
   )
   throwIfError(answer.errorCode, 'fetch')
-  const asked = new Set(wanted.map(keyOf))
+  const asked = new Set(wanted.map(clientPartitionKey))
   const partitions = new Map<string, FetchedBatches>()
   for (const { topic, partitions: answers } of answer.responses) {
     for (const { partitionIndex, errorCode, highWatermark, records, ...more } of answers) {
-      const key = keyOf({ topic, partition: partitionIndex })
+      const key = clientPartitionKey({ topic, partition: partitionIndex })
       const bytes = records ?? new Uint8Array(0)
       if (!asked.has(key)) continue
       const { lastStableOffset } = more

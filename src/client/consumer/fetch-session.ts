@@ -10,7 +10,7 @@ import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, RequestLane } from '../cluster.ts'
 import type { ConsumerOptions } from './consumer-options.ts'
 
-export interface FetchPlace {
+export interface SessionFetchPosition {
   readonly topicId: string
   /**
    * Allows fetching by name from brokers before Kafka 3.1. They do not check `topicId`, so the caller must notice a recreated topic
@@ -25,9 +25,9 @@ export interface FetchPlace {
   readonly leaderEpoch: number
 }
 
-export interface FetchedPlace {
+export interface SessionFetchResult {
   /** The position that was requested. */
-  readonly place: FetchPlace
+  readonly place: SessionFetchPosition
   readonly errorCode: number
   readonly highWatermark: number
   /** The log start offset, or -1 on error. */
@@ -42,9 +42,9 @@ export interface FetchedPlace {
   readonly bytes: Uint8Array
 }
 
-export interface SessionAnswer {
+export interface FetchSessionResponse {
   /** Partitions without new data are omitted. */
-  readonly partitions: readonly FetchedPlace[]
+  readonly partitions: readonly SessionFetchResult[]
   /** True if a quota was exceeded, in which case the response says nothing about any partition. */
   readonly isThrottled: boolean
 }
@@ -55,7 +55,7 @@ const ANSWER_GRACE_MS = 10_000
 const DIVERGENCE_SINCE = 12
 const TOPIC_IDS_SINCE = 13
 const EPOCH_MAX = 0x7fff_ffff
-const OVER: readonly number[] = [
+const SESSION_LOST_CODES: readonly number[] = [
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
   ErrorCode.INVALID_FETCH_SESSION_EPOCH,
   ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
@@ -67,29 +67,31 @@ export class FetchSession {
   /** The session id, or 0 if there is no session. */
   #id = 0
   #epoch = 0
-  /** The positions that the broker's session holds, keyed by `placeKey`. */
-  #told = new Map<string, FetchPlace>()
+  /** The positions that the broker's session holds, keyed by `fetchPositionKey`. */
+  #sessionPositions = new Map<string, SessionFetchPosition>()
 
   constructor(cluster: Cluster, at: { readonly node: NetAddress; readonly lane: RequestLane }) {
     this.#cluster = cluster
     this.#at = at
   }
 
-  /** `places` is the full set of partitions to fetch, keyed by `placeKey`. Calls must not overlap. Throws KafkaError, RequestError. */
-  async fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
+  /**
+   * `places` is the full set of partitions to fetch, keyed by `fetchPositionKey`. Calls must not overlap. Throws KafkaError, RequestError.
+   */
+  async fetch(places: ReadonlyMap<string, SessionFetchPosition>, limits: FetchLimits): Promise<FetchSessionResponse> {
     try {
       return await this.#fetch(places, limits)
     } catch (error) {
       const hadSession = this.#id !== 0
       this.#forget()
       // The broker evicted the session or restarted, so retry with a full fetch.
-      const isOver = hadSession && error instanceof KafkaError && OVER.includes(error.code)
+      const isOver = hadSession && error instanceof KafkaError && SESSION_LOST_CODES.includes(error.code)
       if (!isOver) throw error
       return this.#fetch(places, limits)
     }
   }
 
-  async #fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
+  async #fetch(places: ReadonlyMap<string, SessionFetchPosition>, limits: FetchLimits): Promise<FetchSessionResponse> {
     const connection = await this.#cluster.connectionTo(this.#at.node, this.#at.lane)
     const all = [...places.values()]
     const versionMax = all.some(({ topicId }) => topicId === ZERO_UUID) ? TOPIC_IDS_SINCE - 1 : Infinity
@@ -98,17 +100,20 @@ export class FetchSession {
     if (version < DIVERGENCE_SINCE || (isByName && all.some(({ topic }) => topic === undefined))) {
       throw new RequestError('unsupported', 'the node is too old: it does not support topic ids')
     }
-    const changed = [...places].filter(([key, place]) => !isSamePlace(this.#told.get(key), place))
-    const gone = [...this.#told].filter(([key]) => !places.has(key))
+    const changed = [...places].filter(([key, place]) => !isSameFetchPosition(this.#sessionPositions.get(key), place))
+    const gone = [...this.#sessionPositions].filter(([key]) => !places.has(key))
     // It is safe to update before sending, because the session is discarded if the request fails.
-    for (const [key, place] of changed) this.#told.set(key, place)
-    for (const [key] of gone) this.#told.delete(key)
+    for (const [key, place] of changed) this.#sessionPositions.set(key, place)
+    for (const [key] of gone) this.#sessionPositions.delete(key)
     const answer = await connection.request(fetch, () => this.#request(changed, gone, limits), {
       timeoutMs: limits.fetchWaitMs + ANSWER_GRACE_MS,
       versionMax,
     })
     throwIfError(answer.errorCode, 'fetch')
-    const partitions = fetchedOf(isByName ? withTopicIds(answer, this.#told) : answer, this.#told)
+    const partitions = fetchedOf(
+      isByName ? withTopicIds(answer, this.#sessionPositions) : answer,
+      this.#sessionPositions,
+    )
     this.#id = answer.sessionId
     if (this.#id === 0) this.#forget()
     else this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
@@ -116,8 +121,8 @@ export class FetchSession {
   }
 
   #request(
-    changed: readonly (readonly [string, FetchPlace])[],
-    gone: readonly (readonly [string, FetchPlace])[],
+    changed: readonly (readonly [string, SessionFetchPosition])[],
+    gone: readonly (readonly [string, SessionFetchPosition])[],
     limits: FetchLimits,
   ): RequestInputOf<typeof fetch> {
     const byTopic = Map.groupBy(changed, ([, place]) => topicKey(place))
@@ -148,37 +153,40 @@ export class FetchSession {
   #forget(): void {
     this.#id = 0
     this.#epoch = 0
-    this.#told = new Map()
+    this.#sessionPositions = new Map()
   }
 }
 
-const topicOf = ({ topicId, topic = '' }: FetchPlace) => ({ topicId, topic })
+const topicOf = ({ topicId, topic = '' }: SessionFetchPosition) => ({ topicId, topic })
 
 /** A Kafka with an old inter.broker.protocol.version has no topic ids. */
-const topicKey = ({ topicId, topic }: Pick<FetchPlace, 'topicId' | 'topic'>): string =>
+const topicKey = ({ topicId, topic }: Pick<SessionFetchPosition, 'topicId' | 'topic'>): string =>
   topicId === ZERO_UUID ? (topic ?? topicId) : topicId
 
-export const placeKey = (place: Pick<FetchPlace, 'topicId' | 'topic' | 'partition'>): string =>
+export const fetchPositionKey = (place: Pick<SessionFetchPosition, 'topicId' | 'topic' | 'partition'>): string =>
   `${topicKey(place)}-${place.partition}`
 
-export function isSamePlace(a: FetchPlace | undefined, b: FetchPlace): boolean {
+export function isSameFetchPosition(a: SessionFetchPosition | undefined, b: SessionFetchPosition): boolean {
   return a?.offset === b.offset && a.lastEpoch === b.lastEpoch && a.leaderEpoch === b.leaderEpoch
 }
 
 function withTopicIds(
   answer: ResponseOf<typeof fetch>,
-  places: ReadonlyMap<string, FetchPlace>,
+  places: ReadonlyMap<string, SessionFetchPosition>,
 ): ResponseOf<typeof fetch> {
   const ids = new Map(Array.from(places.values(), ({ topic, topicId }) => [topic, topicId]))
   const responses = answer.responses.map((one) => ({ ...one, topicId: ids.get(one.topic) ?? one.topicId }))
   return { ...answer, responses }
 }
 
-function fetchedOf({ responses }: ResponseOf<typeof fetch>, places: ReadonlyMap<string, FetchPlace>): FetchedPlace[] {
-  const fetched: FetchedPlace[] = []
+function fetchedOf(
+  { responses }: ResponseOf<typeof fetch>,
+  places: ReadonlyMap<string, SessionFetchPosition>,
+): SessionFetchResult[] {
+  const fetched: SessionFetchResult[] = []
   for (const { topicId, topic, partitions } of responses) {
     for (const { partitionIndex, errorCode, highWatermark, records, ...more } of partitions) {
-      const place = places.get(placeKey({ topicId, topic, partition: partitionIndex }))
+      const place = places.get(fetchPositionKey({ topicId, topic, partition: partitionIndex }))
       if (place === undefined) continue
       fetched.push({
         place,

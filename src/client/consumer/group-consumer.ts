@@ -9,7 +9,7 @@ import { GroupMember, type GroupMemberOptions } from './group-member.ts'
 import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitter } from './group-offsets.ts'
 import { HeartbeatMember } from './heartbeat-member.ts'
 import type { Membership } from './membership.ts'
-import { keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import { retry } from '../../env/retry.ts'
 
 export interface GroupConsumerOptions extends GroupMemberOptions {
@@ -54,7 +54,7 @@ export class GroupConsumer {
   /** The offsets last committed or fetched, so that unchanged offsets are not committed again. */
   readonly #committed = new Map<string, number>()
   #nextCommitMs = 0
-  #nextLookMs = 0
+  #nextMetadataCheckMs = 0
   /** The topics' partition counts at the last join, as text, for detecting changes. */
   #partitions = ''
   #closed = false
@@ -119,7 +119,7 @@ export class GroupConsumer {
       this.#nextCommitMs = nowMs + autoCommitMs
       await this.tryCommit()
     }
-    if (this.#member.isStable && nowMs >= this.#nextLookMs) await this.#look()
+    if (this.#member.isStable && nowMs >= this.#nextMetadataCheckMs) await this.#checkPartitionCounts()
     if (!this.#member.isStable) await this.#join()
     if (this.#unpositioned.length > 0) await this.#position()
     const isWaiting = this.#unpositioned.length > 0
@@ -139,12 +139,16 @@ export class GroupConsumer {
 
   /** The offsets that `commit` would write now. */
   uncommitted(): CommittedOffset[] {
-    return this.#consumer.consumed().filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
+    return this.#consumer
+      .consumed()
+      .filter((position) => this.#committed.get(clientPartitionKey(position)) !== position.offset)
   }
 
   /** Commits the positions after the returned records. Throws KafkaError. After a rebalance, another member may get the records again. */
   async commit(positions: readonly CommittedOffset[] = this.#consumer.consumed()): Promise<void> {
-    const changed = positions.filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
+    const changed = positions.filter(
+      (position) => this.#committed.get(clientPartitionKey(position)) !== position.offset,
+    )
     if (changed.length === 0) return
     const { groupId } = this.#options
     const { requestTimeoutMs, env } = this.#cluster
@@ -156,7 +160,7 @@ export class GroupConsumer {
     await retry(env, { delay: RETRY_MS, attemptsMax: STALE_EPOCH_TRIES, isRetriable }, () =>
       commitOffsets(this.#member.coordinator, groupId, changed, this.#member.committer, requestTimeoutMs),
     )
-    for (const position of changed) this.#committed.set(keyOf(position), position.offset)
+    for (const position of changed) this.#committed.set(clientPartitionKey(position), position.offset)
   }
 
   /** Commits if auto-commit is enabled, leaves the group, and stops. */
@@ -192,10 +196,10 @@ export class GroupConsumer {
   }
 
   /** Checks for new partitions. In a classic group the members do this, and the first to see one triggers a rebalance. */
-  async #look(): Promise<void> {
+  async #checkPartitionCounts(): Promise<void> {
     const member = this.#member
     if (!(member instanceof GroupMember)) return
-    this.#lookLater()
+    this.#scheduleMetadataCheck()
     try {
       await this.#cluster.refresh(this.#options.topics)
     } catch (error) {
@@ -204,8 +208,8 @@ export class GroupConsumer {
     if (this.#partitions !== this.#counts()) member.rejoin()
   }
 
-  #lookLater(): void {
-    this.#nextLookMs = this.#cluster.env.clock.monotonicMs() + this.#options.metadataMs
+  #scheduleMetadataCheck(): void {
+    this.#nextMetadataCheckMs = this.#cluster.env.clock.monotonicMs() + this.#options.metadataMs
   }
 
   #counts(): string {
@@ -216,7 +220,7 @@ export class GroupConsumer {
 
   async #join(): Promise<void> {
     if (!this.#member.keepsPartitions) this.#own([])
-    await this.#look()
+    await this.#checkPartitionCounts()
     this.#partitions = this.#counts()
     this.#own(await this.#member.join())
   }
@@ -224,14 +228,14 @@ export class GroupConsumer {
   /** Applies a new assignment. A partition that stays assigned keeps its position and its fetches. */
   #own(partitions: Awaited<ReturnType<Membership['join']>>): void {
     const before = this.#owned
-    this.#owned = new Map(partitions.map((one) => [keyOf(one), one]))
+    this.#owned = new Map(partitions.map((one) => [clientPartitionKey(one), one]))
     const stays = (partition: TopicPartition): boolean => {
-      const now = this.#owned.get(keyOf(partition))
-      return now !== undefined && now.topicId === before.get(keyOf(partition))?.topicId
+      const now = this.#owned.get(clientPartitionKey(partition))
+      return now !== undefined && now.topicId === before.get(clientPartitionKey(partition))?.topicId
     }
     this.#consumer.remove(this.#consumer.assignment.filter((one) => !stays(one)))
-    const kept = new Set(this.#consumer.assignment.map(keyOf))
-    this.#unpositioned = partitions.filter((one) => !kept.has(keyOf(one)))
+    const kept = new Set(this.#consumer.assignment.map(clientPartitionKey))
+    this.#unpositioned = partitions.filter((one) => !kept.has(clientPartitionKey(one)))
   }
 
   /** Seeks the new partitions to their committed offsets. Does nothing while an open transaction has pending offsets for one of them. */
@@ -248,11 +252,11 @@ export class GroupConsumer {
       throw error
     }
     this.#unpositioned = []
-    for (const partition of partitions) this.#committed.delete(keyOf(partition))
-    for (const offset of committed) this.#committed.set(keyOf(offset), offset.offset)
+    for (const partition of partitions) this.#committed.delete(clientPartitionKey(partition))
+    for (const offset of committed) this.#committed.set(clientPartitionKey(offset), offset.offset)
     this.#consumer.add(
       partitions.map(({ topic, partition }) => {
-        const offset = this.#committed.get(keyOf({ topic, partition }))
+        const offset = this.#committed.get(clientPartitionKey({ topic, partition }))
         return { topic, partition, from: offset === undefined ? startAt : { offset } }
       }),
     )

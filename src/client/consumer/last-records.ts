@@ -14,7 +14,7 @@ interface Search extends TopicPartition {
 }
 
 /** For each partition, the highest offset that is followed by `count` records, or else the log start offset. Throws like `findOffsets`. */
-export async function offsetsOfLast(
+export async function offsetsOfLastRecords(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   count: number,

@@ -1,12 +1,12 @@
 // Finds where the last records of partitions begin for a `read_uncommitted` reader. Brokers leave aborted records out of the lag
-// that `offsetsOfLast` searches by, so the end of a log that has markers is read and counted.
+// that `offsetsOfLastRecords` searches by, so the end of a log that has markers is read and counted.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Consumer } from './consumer.ts'
-import { offsetsOfLast } from './last-records.ts'
-import { findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { offsetsOfLastRecords } from './last-records.ts'
+import { findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import { Deadline } from '../../env/retry.ts'
 
 interface Tail extends TopicPartition {
@@ -16,7 +16,7 @@ interface Tail extends TopicPartition {
 
 const POLL_MS = 200
 
-/** Like `offsetsOfLast`, but counts aborted records. Throws like `findOffsets` and `Consumer.poll`. */
+/** Like `offsetsOfLastRecords`, but counts aborted records. Throws like `findOffsets` and `Consumer.poll`. */
 export async function offsetsOfLastUncommitted(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -28,7 +28,7 @@ export async function offsetsOfLastUncommitted(
   )
   if (count === 0) return ends.map(({ offset }) => offset)
   // Lower bounds for the results.
-  const lows = await offsetsOfLast(cluster, partitions, count, 'read_uncommitted')
+  const lows = await offsetsOfLastRecords(cluster, partitions, count, 'read_uncommitted')
   const found = new Map<string, number>()
   let open = ends
     .map(({ topic, partition, offset }, i) => ({ topic, partition, low: lows[i]!, end: offset }))
@@ -38,22 +38,22 @@ export async function offsetsOfLastUncommitted(
     const tails = open.map((one) => ({ ...one, from: Math.max(one.low, one.end - span) }))
     const offsets = await recordOffsetsIn(cluster, tails)
     for (const tail of tails) {
-      const offset = offsets.get(keyOf(tail))?.at(-count)
-      if (offset !== undefined) found.set(keyOf(tail), offset)
+      const offset = offsets.get(clientPartitionKey(tail))?.at(-count)
+      if (offset !== undefined) found.set(clientPartitionKey(tail), offset)
     }
-    open = tails.filter((tail) => !found.has(keyOf(tail)) && tail.from > tail.low)
+    open = tails.filter((tail) => !found.has(clientPartitionKey(tail)) && tail.from > tail.low)
   }
-  return partitions.map((one, i) => found.get(keyOf(one)) ?? lows[i]!)
+  return partitions.map((one, i) => found.get(clientPartitionKey(one)) ?? lows[i]!)
 }
 
-/** Reads the tails and returns their record offsets in ascending order, keyed by `keyOf`. */
+/** Reads the tails and returns their record offsets in ascending order, keyed by `clientPartitionKey`. */
 async function recordOffsetsIn(
   cluster: Cluster,
   tails: readonly Tail[],
 ): Promise<ReadonlyMap<string, readonly number[]>> {
   const { clock } = cluster.env
-  const ends = new Map(tails.map((tail) => [keyOf(tail), tail.end]))
-  const offsets = new Map(tails.map((tail): [string, number[]] => [keyOf(tail), []]))
+  const ends = new Map(tails.map((tail) => [clientPartitionKey(tail), tail.end]))
+  const offsets = new Map(tails.map((tail): [string, number[]] => [clientPartitionKey(tail), []]))
   const consumer = new Consumer(cluster, { isolation: 'read_uncommitted', onOutOfRange: 'beginning' })
   consumer.assign(tails.map((tail) => ({ ...tail, from: { offset: tail.from } })))
   try {
@@ -61,9 +61,10 @@ async function recordOffsetsIn(
     while (consumer.assignment.length > 0) {
       const records = await consumer.poll(POLL_MS)
       for (const record of records) {
-        if (record.offset < ends.get(keyOf(record))!) offsets.get(keyOf(record))!.push(record.offset)
+        if (record.offset < ends.get(clientPartitionKey(record))!)
+          offsets.get(clientPartitionKey(record))!.push(record.offset)
       }
-      const done = consumer.consumed().filter((at) => at.offset >= ends.get(keyOf(at))!)
+      const done = consumer.consumed().filter((at) => at.offset >= ends.get(clientPartitionKey(at))!)
       consumer.remove(done)
       if (records.length + done.length > 0) stalled.restart()
       else if (stalled.isExpired) {

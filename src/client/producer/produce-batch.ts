@@ -7,7 +7,7 @@ import { recordsOf } from '../../records/read.ts'
 import { setProducer } from '../../records/rewrite.ts'
 
 /** The result of one acknowledged record. */
-export interface Produced {
+export interface ProducedRecordMetadata {
   readonly topic: string
   readonly partition: number
   /** -1 if the broker does not report it: with acks=0, or for a duplicate whose offset it no longer remembers. */
@@ -39,7 +39,7 @@ export interface ProducerIdentity {
 
 interface Waiting {
   readonly timestampMs: number
-  resolve(produced: Produced): void
+  resolve(produced: ProducedRecordMetadata): void
   reject(error: ProduceError): void
 }
 

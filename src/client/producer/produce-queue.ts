@@ -2,7 +2,7 @@
 // five batches are in flight. After a failure, nothing new is sent until all of them have settled, and the failed ones are then
 // retried one by one with their original sequence numbers.
 
-import { lastOffsetDeltaAt, sequencePlus } from '../../records/batch-header.ts'
+import { lastOffsetDeltaAt, incrementSequence } from '../../records/batch-header.ts'
 import type { ProduceBatch, ProducerIdentity } from './produce-batch.ts'
 
 /** The broker remembers a producer's last five batches per partition, so it could not detect duplicates among more. */
@@ -48,16 +48,16 @@ export class ProduceQueue {
    */
   dueOpen(nowMs: number, lingerMs: number): 'goes' | 'waits' | undefined {
     if (this.open === undefined || this.open.createdMs + lingerMs > nowMs) return undefined
-    return this.#ready.length === 0 && this.#hasPlace(this.open, nowMs) ? 'goes' : 'waits'
+    return this.#ready.length === 0 && this.#canSend(this.open, nowMs) ? 'goes' : 'waits'
   }
 
   /** The batch that may be sent now, if any. */
   next(nowMs: number): ProduceBatch | undefined {
     const head = this.#ready[0]
-    return head !== undefined && this.#hasPlace(head, nowMs) ? head : undefined
+    return head !== undefined && this.#canSend(head, nowMs) ? head : undefined
   }
 
-  #hasPlace(head: ProduceBatch, nowMs: number): boolean {
+  #canSend(head: ProduceBatch, nowMs: number): boolean {
     if (nowMs < this.retryAtMs) return false
     if (this.#inFlight.length >= this.#inFlightMax) return false
     // The broker accepts any sequence from an unknown producer, so the first batch must be acknowledged before others are sent.
@@ -80,12 +80,12 @@ export class ProduceQueue {
     }
     batch.stamp(identity, this.#nextSequence)
     const count = lastOffsetDeltaAt(batch.sealedBytes, 0) + 1
-    this.#nextSequence = sequencePlus(this.#nextSequence, count)
+    this.#nextSequence = incrementSequence(this.#nextSequence, count)
     return true
   }
 
   /** Marks the batch that `next` returned as in flight. */
-  depart(batch: ProduceBatch): void {
+  markInFlight(batch: ProduceBatch): void {
     this.#ready.shift()
     batch.attempts++
     this.#inFlight.push(batch)

@@ -9,7 +9,7 @@ import type { Cluster, NodeInfo } from '../cluster.ts'
 import { isTransient, RequestError } from '../client-error.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import type { ProduceBatch } from './produce-batch.ts'
-import { verdictOf, type SendVerdict } from './produce-verdict.ts'
+import { classifyProduceError, type SendVerdict } from './produce-verdict.ts'
 import type { ProducerOptions, TransactionBinding } from './producer-options.ts'
 
 export type SendOutcome =
@@ -219,7 +219,7 @@ function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined): Se
     const message = `${where}: missing from the response`
     return { kind: 'retry', uncertain: true, refreshLeader: true, message }
   }
-  const verdict = verdictOf(answer.errorCode)
+  const verdict = classifyProduceError(answer.errorCode)
   const error = errorName(answer.errorCode)
   const message = `${where}: ${error}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`
   switch (verdict.kind) {

@@ -11,7 +11,7 @@ export type SendVerdict =
   /** A retry would not help. */
   | { readonly kind: 'fail'; readonly uncertain: boolean }
 
-export function verdictOf(code: number): SendVerdict {
+export function classifyProduceError(code: number): SendVerdict {
   switch (code) {
     case ErrorCode.NONE:
     case ErrorCode.DUPLICATE_SEQUENCE_NUMBER:

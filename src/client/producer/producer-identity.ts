@@ -10,22 +10,22 @@ import { type ProducerOptions, retryBackoffOf } from './producer-options.ts'
 /** InitProducerId requires this field, but brokers ignore it without a transactional id. */
 const TRANSACTION_TIMEOUT_MS = 60_000
 
-export interface IdentityEvents {
+export interface ProducerIdEvents {
   /** Called when an id was obtained, or when it is time to retry. */
   changed(): void
   /** Called when InitProducerId fails with a non-retriable error. */
   refused(error: unknown): void
 }
 
-export class IdentitySource {
+export class ProducerIdSource {
   readonly #cluster: Cluster
-  readonly #events: IdentityEvents
+  readonly #events: ProducerIdEvents
   readonly #backoff: BackoffPolicy
   #failures = 0
   #current: ProducerIdentity | undefined
   #asking = false
 
-  constructor(cluster: Cluster, options: ProducerOptions, events: IdentityEvents) {
+  constructor(cluster: Cluster, options: ProducerOptions, events: ProducerIdEvents) {
     this.#cluster = cluster
     this.#events = events
     this.#backoff = retryBackoffOf(options, cluster.env.random)
@@ -38,7 +38,7 @@ export class IdentitySource {
   }
 
   /** Discards the identity if it is the current one, because its sequence has a gap or the broker rejected it. */
-  renounce(identity: ProducerIdentity | undefined): void {
+  invalidate(identity: ProducerIdentity | undefined): void {
     if (identity !== undefined && identity === this.#current) this.#current = undefined
   }
 

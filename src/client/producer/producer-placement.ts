@@ -5,7 +5,7 @@ import type { RecordHeader } from '../../records/record-cursor.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster, ClusterInfo } from '../cluster.ts'
 import { partitionOfKey, StickyPartitioner } from './partitioner.ts'
-import { ProduceError, type Produced } from './produce-batch.ts'
+import { ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import type { ProducerOptions } from './producer-options.ts'
 
 export interface ProducerRecord {
@@ -20,17 +20,17 @@ export interface ProducerRecord {
 }
 
 /** A record that the producer has accepted, with the callbacks that report its outcome. */
-export interface Pending {
+export interface PendingProducerRecord {
   readonly record: ProducerRecord
   /** The delivery deadline, on the monotonic clock. */
   readonly deadlineMs: number
-  resolve(produced: Produced): void
+  resolve(produced: ProducedRecordMetadata): void
   reject(error: ProduceError): void
 }
 
 export interface PlacementEvents {
   /** Called when the record has been assigned to this partition. */
-  placed(topic: string, partition: number, item: Pending): void
+  placed(topic: string, partition: number, item: PendingProducerRecord): void
   /** Called when a topic's metadata may have changed. */
   changed(): void
 }
@@ -40,7 +40,7 @@ export class ProducerPlacement {
   readonly #options: ProducerOptions
   readonly #events: PlacementEvents
   readonly #sticky: StickyPartitioner
-  readonly #waiting = new Map<string, Pending[]>()
+  readonly #waiting = new Map<string, PendingProducerRecord[]>()
   /** The topics refreshed within the last backoff period, so that a missing leader does not cause a tight refresh loop. */
   readonly #refreshing = new Set<string>()
   /** Why the last metadata request did not find the topic. */
@@ -54,14 +54,14 @@ export class ProducerPlacement {
   }
 
   /** Calls `placed` now or once the topic is known, preserving the order of calls, or rejects the record. */
-  place(item: Pending): void {
+  place(item: PendingProducerRecord): void {
     const before = this.#waiting.get(item.record.topic)
     if (before === undefined) this.#place(item, false)
     else before.push(item)
   }
 
   /** `asked` is true if the topic's metadata was just refreshed. */
-  #place(item: Pending, asked: boolean): void {
+  #place(item: PendingProducerRecord, asked: boolean): void {
     const { topic, partition, key } = item.record
     const partitions = this.#cluster.topic(topic)?.partitions.length ?? 0
     const isMissing = partition !== undefined && partition >= partitions
@@ -97,7 +97,7 @@ export class ProducerPlacement {
     }
     this.#cluster.refresh([topic], { autoCreate: autoCreateTopics }).then(
       (info) => {
-        this.#refuseIfHopeless(topic, info)
+        this.#rejectOnFatalTopicError(topic, info)
         if (this.#cluster.topic(topic) !== undefined) this.#tryAgain(topic, true)
         pause()
       },
@@ -136,7 +136,7 @@ export class ProducerPlacement {
     this.#events.changed()
   }
 
-  #refuseIfHopeless(topic: string, info: ClusterInfo): void {
+  #rejectOnFatalTopicError(topic: string, info: ClusterInfo): void {
     const code = info.topics.find(({ name }) => name === topic)?.errorCode ?? 0
     if (code === 0) return
     const name = errorName(code)

@@ -7,7 +7,7 @@ import type { Prng } from '../../env/sim/prng.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { Cluster } from '../cluster.ts'
-import { ProduceError, type Produced } from './produce-batch.ts'
+import { ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import { Producer } from './producer.ts'
 import type { ProducerOptions } from './producer-options.ts'
 import { FakeBroker, type FakeBrokerOptions, type ProduceFault } from '../testing/fake-broker.ts'
@@ -52,7 +52,7 @@ async function sendAll(producer: Producer, chance: Prng, simulation: Simulation,
   return Promise.all(fates)
 }
 
-const acked = (produced: Produced): Fate => ({ kind: 'acked', offset: produced.offset })
+const acked = (produced: ProducedRecordMetadata): Fate => ({ kind: 'acked', offset: produced.offset })
 const failed = (error: unknown): Fate => {
   assert(error instanceof ProduceError)
   return { kind: error.outcome }
@@ -220,7 +220,7 @@ test('acks=0 sends without waiting for a response', async () => {
 test('when responses are slow, batches grow instead of queueing up', async () => {
   const { simulation, broker, cluster } = await world(8, { delayMs: () => 100 })
   const producer = new Producer(cluster, { lingerMs: 5 })
-  const sent: Promise<Produced>[] = []
+  const sent: Promise<ProducedRecordMetadata>[] = []
   for (let i = 0; i < 3000; i++) {
     sent.push(producer.send({ topic: TOPIC, partition: 0, key: null, value: text(`${i}`) }))
     await simulation.run({ untilMs: simulation.nowMs + 1 })

@@ -7,16 +7,16 @@
 import { messageOfError } from '../../base/error-text.ts'
 import type { Timer } from '../../env/env.ts'
 import type { ErrorName } from '../../protocol/error-codes.ts'
-import { sequencePlus } from '../../records/batch-header.ts'
+import { incrementSequence } from '../../records/batch-header.ts'
 import type { Cluster } from '../cluster.ts'
 import { backoffMs } from '../../env/retry.ts'
-import { ProduceBatch, ProduceError, type Produced } from './produce-batch.ts'
+import { ProduceBatch, ProduceError, type ProducedRecordMetadata } from './produce-batch.ts'
 import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
 import { ProducerBuffer } from './producer-buffer.ts'
-import { IdentitySource } from './producer-identity.ts'
+import { ProducerIdSource } from './producer-identity.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions, type TransactionBinding, retryBackoffOf } from './producer-options.ts'
-import { ProducerPlacement, type Pending, type ProducerRecord } from './producer-placement.ts'
+import { ProducerPlacement, type PendingProducerRecord, type ProducerRecord } from './producer-placement.ts'
 
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
@@ -26,7 +26,7 @@ export class Producer {
   readonly #options: ProducerOptions
   readonly #buffer: ProducerBuffer
   readonly #placement: ProducerPlacement
-  readonly #identity: IdentitySource
+  readonly #identity: ProducerIdSource
   readonly #sender: ProduceSender
   readonly #transaction: TransactionBinding | undefined
   readonly #queues = new Map<string, ProduceQueue>()
@@ -45,7 +45,7 @@ export class Producer {
       placed: (topic, partition, item) => this.#append(this.#queue(topic, partition), item),
       changed: () => this.#pump(),
     })
-    this.#identity = new IdentitySource(cluster, this.#options, {
+    this.#identity = new ProducerIdSource(cluster, this.#options, {
       changed: () => this.#pump(),
       refused: (error) => this.#failAll(error),
     })
@@ -62,7 +62,7 @@ export class Producer {
    * Resolves when the record is acknowledged as `acks` requires. Rejects with ProduceError, whose `outcome` says whether the record
    * may be in the log. If `bufferBytes` is exceeded it rejects at once as refused, so wait with `whenRoom` first.
    */
-  send(record: ProducerRecord): Promise<Produced> {
+  send(record: ProducerRecord): Promise<ProducedRecordMetadata> {
     return new Promise((resolve, rejectPromise) => {
       const reject = (error: ProduceError): void => {
         this.#transaction?.failed(error)
@@ -134,7 +134,7 @@ export class Producer {
     return this.#cluster.env.clock.monotonicMs()
   }
 
-  #append(queue: ProduceQueue, item: Pending): void {
+  #append(queue: ProduceQueue, item: PendingProducerRecord): void {
     const timestampMs = item.record.timestampMs ?? this.#cluster.env.clock.nowMs()
     const { key, value, headers = [] } = item.record
     const record = { key, value, headers, timestampMs }
@@ -210,7 +210,7 @@ export class Producer {
   #giveUpExpired(queue: ProduceQueue, nowMs: number): void {
     for (const batch of queue.expired(nowMs)) {
       queue.remove(batch)
-      this.#identity.renounce(batch.identity)
+      this.#identity.invalidate(batch.identity)
       const why = batch.lastFault === undefined ? '' : `; last: ${batch.lastFault}`
       batch.fail(`not acknowledged in ${this.#options.deliveryTimeoutMs} ms${why}`, 'REQUEST_TIMED_OUT')
     }
@@ -231,7 +231,7 @@ export class Producer {
       if (identity === undefined) return undefined
       if (!queue.isStamped(batch, identity) && !queue.stamp(batch, identity)) return undefined
     }
-    queue.depart(batch)
+    queue.markInFlight(batch)
     this.#sender.reserve(batch)
     return batch
   }
@@ -263,7 +263,7 @@ export class Producer {
         // A failed batch leaves a gap in its sequence, so later batches need a new producer id.
         batch.uncertain ||= outcome.uncertain
         queue.remove(batch)
-        this.#identity.renounce(batch.identity)
+        this.#identity.invalidate(batch.identity)
         if (outcome.error === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.uncertain) this.#split(queue, batch)
         else batch.fail(outcome.message, outcome.error)
         break
@@ -279,7 +279,7 @@ export class Producer {
     for (const part of parts) {
       this.#seal(part)
       part.stamp(batch.identity, sequence)
-      sequence = sequencePlus(sequence, part.count)
+      sequence = incrementSequence(sequence, part.count)
     }
   }
 
@@ -293,7 +293,7 @@ export class Producer {
       this.#retry(queue, batch)
       return
     }
-    this.#identity.renounce(batch.identity)
+    this.#identity.invalidate(batch.identity)
     if (batch.uncertain || this.#transaction !== undefined) {
       queue.remove(batch)
       batch.fail(message, this.#transaction === undefined ? 'OUT_OF_ORDER_SEQUENCE_NUMBER' : error)

@@ -11,7 +11,7 @@ import type { CommittedOffset } from '../consumer/group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 
 /** A share group's progress in one partition. A field is null if the broker does not report it. */
-export interface QueueProgress extends TopicPartition {
+export interface SharePartitionProgress extends TopicPartition {
   /** The share-partition start offset, below which every record is finished. Null until a member has fetched from the partition. */
   readonly startOffset: number | null
   /** The number of unfinished records, whether waiting or in flight. */
@@ -25,13 +25,13 @@ export interface QueueProgress extends TopicPartition {
   readonly deadLetterError: string | null
 }
 
-export function findShareOffsets(cluster: Cluster, groupId: string): Promise<QueueProgress[]> {
+export function findShareOffsets(cluster: Cluster, groupId: string): Promise<SharePartitionProgress[]> {
   const limits = { timeoutMs: cluster.requestTimeoutMs }
   return new Coordinator(cluster, groupId).call(limits, (to) => shareOffsetsAt(to, groupId))
 }
 
 /** Describes the offsets on a connection to the group's coordinator, without retries. */
-export async function shareOffsetsAt(connection: BrokerConnection, groupId: string): Promise<QueueProgress[]> {
+export async function shareOffsetsAt(connection: BrokerConnection, groupId: string): Promise<SharePartitionProgress[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: [{ groupId, topics: null }],
   }))

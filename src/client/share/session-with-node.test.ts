@@ -6,7 +6,7 @@ import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { RequestError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
-import { SessionWithNode } from './session-with-node.ts'
+import { ClientShareSession } from './session-with-node.ts'
 
 const PARTITION = { topic: 'jobs', topicId: 'id', partition: 0 }
 
@@ -23,7 +23,7 @@ async function acknowledgeFailingWith(error: Error): Promise<AcknowledgeOutcome>
     closeLane: () => undefined,
     connectionTo: async () => ({ request }),
   } as unknown as Cluster
-  const session = new SessionWithNode(cluster, {} as NodeInfo, { groupId: 'g', memberId: 'm' })
+  const session = new ClientShareSession(cluster, {} as NodeInfo, { groupId: 'g', memberId: 'm' })
   await session.fetch([PARTITION], { waitMs: 0, bytesMax: 1, recordsMax: 1, exact: true })
   const outcome = session.acknowledge(PARTITION, { firstOffset: 0, lastOffset: 0 }, AcknowledgeType.ACCEPT)
   await simulation.run({ untilMs: 10 })

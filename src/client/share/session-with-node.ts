@@ -38,7 +38,7 @@ const ENDED: AcknowledgeOutcome = { kind: 'refused', message: 'the share session
 
 const idOf = (topicId: string, partition: number): string => `${topicId} ${partition}`
 
-export class SessionWithNode {
+export class ClientShareSession {
   readonly #cluster: Cluster
   readonly #node: NodeInfo
   readonly #member: { readonly groupId: string; readonly memberId: string }

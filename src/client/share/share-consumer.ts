@@ -11,7 +11,7 @@ import { HeartbeatMember, type OwnedPartition } from '../consumer/heartbeat-memb
 import { Deadline, raceTimeout } from '../../env/retry.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
 import { pickAcquired } from './acquired-records.ts'
-import { isRequestFailure, SessionWithNode, type ShareFetched } from './session-with-node.ts'
+import { isRequestFailure, ClientShareSession, type ShareFetched } from './session-with-node.ts'
 
 export interface ShareConsumerOptions {
   readonly groupId: string
@@ -54,11 +54,11 @@ export class ShareConsumer {
   readonly #member: HeartbeatMember
   #assignment: readonly OwnedPartition[] = []
   /** This and the next two collections are keyed by node id. */
-  readonly #sessions = new Map<number, SessionWithNode>()
+  readonly #sessions = new Map<number, ClientShareSession>()
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
   /** Every record that is acquired and not yet acknowledged. */
-  readonly #held = new Map<SharedRecord, { session: SessionWithNode; partition: OwnedPartition }>()
+  readonly #held = new Map<SharedRecord, { session: ClientShareSession; partition: OwnedPartition }>()
   #arrived: SharedRecord[] = []
   #failure: unknown
   #changed = Promise.withResolvers<void>()
@@ -188,7 +188,7 @@ export class ShareConsumer {
     const { groupId, exact, fetchBytesMax: bytesMax } = this.#options
     let session = this.#sessions.get(node.id)
     if (session === undefined || session.hasEnded) {
-      session = new SessionWithNode(this.#cluster, node, { groupId, memberId: this.memberId })
+      session = new ClientShareSession(this.#cluster, node, { groupId, memberId: this.memberId })
       this.#sessions.set(node.id, session)
     }
     this.#fetching.add(node.id)
@@ -204,7 +204,7 @@ export class ShareConsumer {
     }
   }
 
-  #take(node: NodeInfo, session: SessionWithNode, { partition, response }: ShareFetched): void {
+  #take(node: NodeInfo, session: ClientShareSession, { partition, response }: ShareFetched): void {
     const { errorCode, errorMessage } = response
     if (errorCode !== ErrorCode.NONE) {
       this.#backOff(node)

@@ -28,7 +28,7 @@ export class FakePartition {
       const duplicate = known.find((b) => b.baseSequence === baseSequence && b.lastSequence === lastSequence)
       if (duplicate !== undefined) return { errorCode: 0, baseOffset: duplicate.baseOffset }
       const last = known.at(-1)
-      if (last !== undefined && header.sequencePlus(last.lastSequence, 1) !== baseSequence) {
+      if (last !== undefined && header.incrementSequence(last.lastSequence, 1) !== baseSequence) {
         return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, baseOffset: -1 }
       }
       const appended = { baseSequence, lastSequence, baseOffset: this.end }

@@ -10,8 +10,8 @@ import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import { isComplete, whileLeading } from '../admin/group-list.ts'
-import { byLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
+import { coversAllCoordinatorPartitions, withLedPartitions } from '../admin/group-list.ts'
+import { groupByLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import { retrying } from '../retrying.ts'
 
@@ -35,7 +35,12 @@ export interface PartitionProducer extends TopicPartition, ProducerIdentity {
 }
 
 /** The states in which partitions may still lack the transaction's marker. */
-export const UNFINISHED_STATES: readonly string[] = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
+export const UNFINISHED_TRANSACTION_STATES: readonly string[] = [
+  'Ongoing',
+  'PrepareCommit',
+  'PrepareAbort',
+  'PrepareEpochFence',
+]
 
 const STATE_TOPIC = '__transaction_state'
 const IDS_PER_REQUEST = 500
@@ -55,11 +60,13 @@ export function findTransactions(cluster: Cluster, states: readonly string[] = [
     const results = await Promise.allSettled(
       nodes.map(async (node) => {
         const connection = await cluster.connectionTo(node)
-        return whileLeading(connection, node.id, STATE_TOPIC, () => transactionsOfNode(connection, node.id, states))
+        return withLedPartitions(connection, node.id, STATE_TOPIC, () =>
+          transactionsOfNode(connection, node.id, states),
+        )
       }),
     )
     const lists = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
-    if (lists.length === 0 || !isComplete(lists)) {
+    if (lists.length === 0 || !coversAllCoordinatorPartitions(lists)) {
       const missing = 'some transactional ids have no coordinator'
       const failure: unknown = results.find((one) => one.status === 'rejected')?.reason
       throw failure ?? new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
@@ -130,7 +137,7 @@ export async function describeTransactionsAt(
 export function findProducers(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<PartitionProducer[]> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const found: PartitionProducer[] = []
-    for (const [node, led] of await byLeader(cluster, partitions)) {
+    for (const [node, led] of await groupByLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)
       const { topics } = await connection.request(describeProducers, () => ({
         topics: byTopic(led).map(([name, list]) => ({

@@ -4,7 +4,7 @@ import { KafkaError, RequestError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { findOffsets, type TopicPartition } from '../partition-offsets.ts'
 
-export interface HeldPartition extends TopicPartition {
+export interface LsoBlockedPartition extends TopicPartition {
   readonly lastStableOffset: number
 }
 
@@ -12,10 +12,10 @@ export interface HeldPartition extends TopicPartition {
 const TIMEOUT_MS = 2000
 
 /** Returns null if a leader did not report its offsets. Needs only the Describe ACL on the topics. */
-export async function findHeldPartitions(
+export async function findLsoBlockedPartitions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-): Promise<HeldPartition[] | null> {
+): Promise<LsoBlockedPartition[] | null> {
   const wanted = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
   try {
     // Fetch the high watermarks first, so that records produced in between cannot look like an open transaction.

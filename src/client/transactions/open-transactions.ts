@@ -1,34 +1,37 @@
 // Finds the open transactions in partitions, and waits for the markers of a transaction that has ended.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { existingOf } from '../admin/groups.ts'
+import { filterExistingPartitions } from '../admin/groups.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { byTopic, findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { byTopic, findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import { retrying } from '../retrying.ts'
 import { findProducers, findTransaction, type TransactionDescription } from './admin-transactions.ts'
 
 /** One transaction in one partition. */
-export interface OpenInPartition extends TopicPartition, ProducerIdentity {
+export interface OpenPartitionTransaction extends TopicPartition, ProducerIdentity {
   readonly firstOffset: number
   readonly highWatermark: number
   /** True if it is the partition's oldest open transaction, which pins the last stable offset at `firstOffset`. */
   readonly holdsBack: boolean
 }
 
-export interface OpenInPartitions {
-  readonly open: readonly OpenInPartition[]
+export interface OpenTransactionsResult {
+  readonly open: readonly OpenPartitionTransaction[]
   /** The topics that were left out because the caller lacks the Read ACL. */
   readonly denied: readonly string[]
 }
 
 /** Asks the leaders for their open transactions. Nonexistent partitions are skipped. Throws KafkaError, RequestError. */
-export async function findOpenIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenInPartitions> {
-  const distinct = [...new Map(partitions.map((one) => [keyOf(one), one])).values()]
-  const open: OpenInPartition[] = []
+export async function findOpenTransactions(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<OpenTransactionsResult> {
+  const distinct = [...new Map(partitions.map((one) => [clientPartitionKey(one), one])).values()]
+  const open: OpenPartitionTransaction[] = []
   const denied: string[] = []
-  for (const [topic, ofTopic] of byTopic(await existingOf(cluster, distinct))) {
+  for (const [topic, ofTopic] of byTopic(await filterExistingPartitions(cluster, distinct))) {
     try {
       open.push(...(await openIn(cluster, ofTopic)))
     } catch (error) {
@@ -39,11 +42,11 @@ export async function findOpenIn(cluster: Cluster, partitions: readonly TopicPar
   return { open, denied }
 }
 
-async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenInPartition[]> {
+async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenPartitionTransaction[]> {
   const producers = (await findProducers(cluster, partitions)).flatMap(({ openSince, ...one }) =>
     openSince === null ? [] : [{ ...one, firstOffset: openSince }],
   )
-  const groups = [...Map.groupBy(producers, keyOf).values()]
+  const groups = [...Map.groupBy(producers, clientPartitionKey).values()]
   const ends = await findOffsets(
     cluster,
     groups.map((group) => ({ ...group[0]!, at: 'end' })),

@@ -2,7 +2,7 @@
 // so the next transaction needs a new writer and a new epoch.
 
 import type { Cluster } from '../cluster.ts'
-import { keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import { Producer } from '../producer/producer.ts'
@@ -22,7 +22,7 @@ export class TransactionWriter {
   readonly #cluster: Cluster
   readonly #options: TransactionWriterOptions
   #identity: ProducerIdentity | undefined
-  /** Protocol 1: the partitions that the coordinator has added to the current transaction, by `keyOf`. */
+  /** Protocol 1: the partitions that the coordinator has added to the current transaction, by `clientPartitionKey`. */
   readonly #added = new Set<string>()
   readonly #toAdd = new Map<string, TopicPartition>()
   #adding: Promise<void> | undefined
@@ -72,7 +72,7 @@ export class TransactionWriter {
   #identityFor({ topic, partition }: TopicPartition): ProducerIdentity | undefined {
     const identity = this.#identity
     if (this.#isBroken || identity === undefined) return undefined
-    const key = keyOf({ topic, partition })
+    const key = clientPartitionKey({ topic, partition })
     if (this.#options.protocol === 2 || this.#added.has(key)) return identity
     this.#toAdd.set(key, { topic, partition })
     this.#adding ??= this.#addPartitions(identity)

@@ -13,7 +13,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { type CommittedOffset, NO_MEMBER, type OffsetCommitter } from '../consumer/group-offsets.ts'
-import { type Produced, ProduceError, type ProducerIdentity } from '../producer/produce-batch.ts'
+import { type ProducedRecordMetadata, ProduceError, type ProducerIdentity } from '../producer/produce-batch.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import type { ProducerRecord } from '../producer/producer-placement.ts'
 import { failureInTransaction, isFencing, TransactionError } from './transaction-error.ts'
@@ -123,8 +123,8 @@ export class TransactionalProducer {
    * Like `Producer.send`. Any failure, including a full buffer, makes the transaction abortable and is thrown by `commit`, so the
    * caller need not check the result.
    */
-  send(record: ProducerRecord): Promise<Produced> {
-    let sent: Promise<Produced>
+  send(record: ProducerRecord): Promise<ProducedRecordMetadata> {
+    let sent: Promise<ProducedRecordMetadata>
     if (this.#state === 'open' && this.#writer !== undefined) {
       this.#progress.isStarted = true
       sent = this.#writer.producer.send(record)

@@ -4,7 +4,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 
-export interface Observation {
+export interface LivenessObservation {
   /** From the monotonic clock. */
   readonly nowMs: number
   /** The epoch in which this node is the controller. */
@@ -17,9 +17,9 @@ export interface Observation {
 /** If more machines than this are down, none of them counts as dead. */
 const downMaxOf = (machines: number): number => Math.max(1, Math.floor(machines / 5))
 
-export class Absences {
+export class DowntimeTracker {
   readonly #gapMsMax: number
-  #last: Observation | undefined
+  #last: LivenessObservation | undefined
   #sinceMs = new Map<NodeId, number>()
 
   /** A gap of more than `gapMsMax` between two observations counts as a pause. */
@@ -27,7 +27,7 @@ export class Absences {
     this.#gapMsMax = gapMsMax
   }
 
-  observe(observation: Observation): void {
+  observe(observation: LivenessObservation): void {
     const { nowMs, epoch, machines, down } = observation
     const isContinuous = this.#last?.epoch === epoch && nowMs - this.#last.nowMs <= this.#gapMsMax
     const known = isContinuous ? this.#sinceMs : undefined

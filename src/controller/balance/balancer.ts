@@ -6,11 +6,11 @@ import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
 import { machineNameOf } from '../placement.ts'
-import { levelRefusal } from '../reassignment/groups.ts'
-import { Absences } from './absences.ts'
-import { inTurns } from './planner.ts'
+import { reassignmentLevelError } from '../reassignment/groups.ts'
+import { DowntimeTracker } from './absences.ts'
+import { runPausableWork } from './planner.ts'
 import { proposeBalance, submitMoves } from './proposal.ts'
-import { planReplacements, type Retarget } from './replica-choice.ts'
+import { planReplacements, type ReplicaChange } from './replica-choice.ts'
 import { type ClusterProbe, surveyOf } from './survey.ts'
 
 export interface BalancerOptions {
@@ -29,7 +29,7 @@ const WARN_INTERVAL_MS = 3_600_000
 
 export class Balancer {
   readonly #options: BalancerOptions
-  readonly #absences = new Absences(PAUSE_MS)
+  readonly #absences = new DowntimeTracker(PAUSE_MS)
   readonly #warnings: QuietLog
   #timer: Timer | undefined
   #isBusy = false
@@ -62,7 +62,7 @@ export class Balancer {
     const { env, controller, probe, controllerEpoch } = this.#options
     const { image } = controller
     const epoch = controllerEpoch()
-    if (epoch === undefined || levelRefusal(image) !== undefined) return
+    if (epoch === undefined || reassignmentLevelError(image) !== undefined) return
     const nowMs = env.clock.monotonicMs()
     const nodes = [...image.brokers.values()].map(({ nodeId }) => nodeId)
     const down = nodes.filter((nodeId) => !probe.isUp(nodeId))
@@ -110,7 +110,7 @@ export class Balancer {
     )
     if (!holdsAny) return
     const survey = await surveyOf(image, probe, env.timers)
-    const { moves, unplaced } = await inTurns(planReplacements(survey, new Set(dead)), env.timers)
+    const { moves, unplaced } = await runPausableWork(planReplacements(survey, new Set(dead)), env.timers)
     if (this.#deadNodes().join() !== dead.join()) return
     const fields = { event: 'node', nodes: dead.join() }
     if (unplaced.length > 0) {
@@ -135,7 +135,7 @@ export class Balancer {
   }
 
   /** Returns the number of reassignments started. Rejected moves are planned again later. */
-  async #submit(moves: readonly Retarget[], epoch: number): Promise<number> {
+  async #submit(moves: readonly ReplicaChange[], epoch: number): Promise<number> {
     const { controller, controllerEpoch } = this.#options
     if (this.#isClosed || controllerEpoch() !== epoch) return 0
     const { started, refusal } = await submitMoves(controller, moves)

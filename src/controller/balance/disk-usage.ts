@@ -3,7 +3,7 @@
 // passes the looser STOP thresholds. Every size must drift by more than 2% before it can start again.
 
 import { partitionPoint } from '../../base/binary-search.ts'
-import { ascending, type Layout, type PlannedPartition, type Work } from './layout.ts'
+import { nodesByAscendingTotal, type Layout, type PlannedPartition, type PausableWork } from './layout.ts'
 
 export interface Thresholds {
   /** The minimum difference between two nodes that triggers a step: as a fraction of the fuller node's bytes, and in bytes. */
@@ -17,7 +17,7 @@ export interface Thresholds {
   readonly swapRatioMin: number
 }
 
-export const START: Thresholds = {
+export const BALANCE_START_THRESHOLDS: Thresholds = {
   gapShareMin: 0.2,
   gapBytesMin: 1e9,
   shiftShareMax: 0.6,
@@ -25,7 +25,7 @@ export const START: Thresholds = {
   swapRatioMin: 1.5,
 }
 
-export const STOP: Thresholds = {
+export const BALANCE_STOP_THRESHOLDS: Thresholds = {
   gapShareMin: 0.1,
   gapBytesMin: 0.5e9,
   shiftShareMax: 0.9,
@@ -34,12 +34,12 @@ export const STOP: Thresholds = {
 }
 
 /** Returns whether anything moved. No step makes the replica counts less even. */
-export function* evenOutBytes(layout: Layout, thresholds: Thresholds): Work<boolean> {
+export function* evenOutBytes(layout: Layout, thresholds: Thresholds): PausableWork<boolean> {
   const { bytes } = layout
   const exhausted = new Set<number>()
   let hasMoved = false
   search: for (;;) {
-    const order = ascending(bytes)
+    const order = nodesByAscendingTotal(bytes)
     yield order.length ** 2
     for (const from of order.toReversed()) {
       for (const to of order) {

@@ -1,6 +1,6 @@
 // The planner's first goal: no two replicas of a partition on one machine, and as few as possible in one rack.
 
-import type { Layout, PlannedPartition, Work } from './layout.ts'
+import type { Layout, PlannedPartition, PausableWork } from './layout.ts'
 
 interface Step {
   readonly from: number
@@ -9,7 +9,7 @@ interface Step {
 }
 
 /** Returns whether anything moved. Each step lowers the number of pairs of replicas that share a machine, or else a rack. */
-export function* spreadOverDomains(layout: Layout): Work<boolean> {
+export function* spreadOverDomains(layout: Layout): PausableWork<boolean> {
   let hasMoved = false
   for (const planned of layout.partitions) {
     yield 10

@@ -28,7 +28,7 @@ export interface BalancePartition {
 export type MoveReason = 'machines' | 'racks' | 'replicas' | 'bytes' | 'leaders'
 
 /** A computation that yields how many elementary operations it has done, so that its caller can pause it. */
-export type Work<Result> = Generator<number, Result, undefined>
+export type PausableWork<Result> = Generator<number, Result, undefined>
 
 export interface PlannedPartition {
   readonly source: BalancePartition
@@ -71,7 +71,7 @@ export class Layout {
     this.spareBytes = this.nodes.map(({ spareBytes }) => spareBytes)
   }
 
-  *load(partitions: readonly BalancePartition[]): Work<void> {
+  *load(partitions: readonly BalancePartition[]): PausableWork<void> {
     let seed = 1
     for (const source of partitions) {
       const planned = this.#count(source)
@@ -164,7 +164,7 @@ export class Layout {
 }
 
 /** Returns the node indexes, sorted by ascending total. */
-export function ascending(totals: readonly number[]): number[] {
+export function nodesByAscendingTotal(totals: readonly number[]): number[] {
   return totals.map((_, node) => node).sort((a, b) => totals[a]! - totals[b]! || a - b)
 }
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asNodeId } from '../../base/brand.ts'
-import { Absences } from './absences.ts'
+import { DowntimeTracker } from './absences.ts'
 import type { BalanceNode, BalancePartition } from './layout.ts'
-import { type BalanceInput, type BalancePlan, inTurns, planBalance } from './planner.ts'
+import { type BalanceInput, type BalancePlan, runPausableWork, planBalance } from './planner.ts'
 import { planReplacements, planReplicationFactor } from './replica-choice.ts'
 
 const GB = 1e9
@@ -208,7 +208,7 @@ test('a large plan yields to the event loop', async () => {
     return { cancel: () => undefined }
   }
   const input = { nodes: nodesUpTo(64), partitions: striped('t', 1_280, 32) }
-  const { nodes } = await inTurns(planBalance(input), { soon })
+  const { nodes } = await runPausableWork(planBalance(input), { soon })
   assert.ok(nodes.every(({ after }) => after.replicas === 60 && after.leaders === 20))
   assert.ok(turns > 20)
 })
@@ -234,7 +234,7 @@ test("a dead node's replicas go where they fit, and never onto a machine that ha
     node(5, { spareBytes: 2 * GB }),
   ]
   const work = planReplacements({ nodes, partitions: striped('t', 3, 3, GB) }, new Set([asNodeId(1)]))
-  const { moves, unplaced } = await inTurns(work, { soon: () => assert.fail('a small plan pauses') })
+  const { moves, unplaced } = await runPausableWork(work, { soon: () => assert.fail('a small plan pauses') })
   assert.deepEqual(
     moves.map(({ target }) => target.join()),
     ['2,3,5', '2,3,5'],
@@ -246,7 +246,7 @@ test("downtime counts from the controller's election, its last pause, or the end
   // Node 6 is a shard of machine 5.
   const machines = new Map([1, 2, 3, 4, 5, 6].map((id) => [asNodeId(id), String(Math.min(id, 5))]))
   const deadAt = (seen: (second: number) => { epoch?: number; down?: number[] } | undefined): number => {
-    const absences = new Absences(3_000)
+    const absences = new DowntimeTracker(3_000)
     for (let second = 0; ; second++) {
       const now = seen(second)
       if (now === undefined) continue

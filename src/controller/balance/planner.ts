@@ -4,7 +4,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Timers } from '../../env/env.ts'
-import { evenOutBytes, START, STOP } from './disk-usage.ts'
+import { evenOutBytes, BALANCE_START_THRESHOLDS, BALANCE_STOP_THRESHOLDS } from './disk-usage.ts'
 import { spreadOverDomains } from './failure-domains.ts'
 import {
   type BalanceNode,
@@ -12,7 +12,7 @@ import {
   Layout,
   type MoveReason,
   type PlannedPartition,
-  type Work,
+  type PausableWork,
 } from './layout.ts'
 import { evenOutLeaders } from './preferred-leaders.ts'
 import { evenOutReplicas } from './replica-counts.ts'
@@ -46,17 +46,17 @@ export interface BalancePlan {
   readonly nodes: readonly { readonly nodeId: NodeId; readonly before: NodeLoad; readonly after: NodeLoad }[]
 }
 
-export function* planBalance({ nodes, partitions }: BalanceInput): Work<BalancePlan> {
+export function* planBalance({ nodes, partitions }: BalanceInput): PausableWork<BalancePlan> {
   const layout = new Layout(nodes)
   yield* layout.load(partitions)
   const before = loadsOf(layout)
-  let thresholds = START
+  let thresholds = BALANCE_START_THRESHOLDS
   // A step for a later goal can make one possible for an earlier goal.
   for (;;) {
     if (yield* spreadOverDomains(layout)) continue
     if (yield* evenOutReplicas(layout)) continue
     if (!(yield* evenOutBytes(layout, thresholds))) break
-    thresholds = STOP
+    thresholds = BALANCE_STOP_THRESHOLDS
   }
   yield* evenOutLeaders(layout)
   const after = loadsOf(layout)
@@ -76,7 +76,10 @@ export function* planBalance({ nodes, partitions }: BalanceInput): Work<BalanceP
 const OPERATIONS_PER_TURN = 20_000
 
 /** Runs `work` to completion, periodically yielding to the event loop. */
-export async function inTurns<Result>(work: Work<Result>, timers: Pick<Timers, 'soon'>): Promise<Result> {
+export async function runPausableWork<Result>(
+  work: PausableWork<Result>,
+  timers: Pick<Timers, 'soon'>,
+): Promise<Result> {
   for (let operations = 0; ;) {
     const step = work.next()
     if (step.done === true) return step.value

@@ -1,13 +1,13 @@
 // The planner's last goal: every node is the preferred leader of the same number of partitions. It only reorders replicas, which
 // copies nothing.
 
-import { ascending, type Layout, type PlannedPartition, type Work } from './layout.ts'
+import { nodesByAscendingTotal, type Layout, type PlannedPartition, type PausableWork } from './layout.ts'
 
 /**
  * Passes leaderships along the shortest chain from a node to one that leads at least two fewer. When no such chain is left, no order of
  * the replicas is more even.
  */
-export function* evenOutLeaders(layout: Layout): Work<void> {
+export function* evenOutLeaders(layout: Layout): PausableWork<void> {
   const handovers = new Handovers(layout.nodes.length)
   // The stacks are LIFO, so add moving partitions last. Changing their leader needs no extra reassignment.
   for (const isMoving of [false, true]) {
@@ -19,7 +19,7 @@ export function* evenOutLeaders(layout: Layout): Work<void> {
   // Nodes without a chain. No later chain passes through such a node, so it never gains one.
   const settled = new Set<number>()
   for (;;) {
-    const from = ascending(layout.leaders).findLast((node) => !settled.has(node))
+    const from = nodesByAscendingTotal(layout.leaders).findLast((node) => !settled.has(node))
     if (from === undefined) return
     const chain = chainFrom(from, layout.leaders, handovers)
     yield 8 * layout.nodes.length

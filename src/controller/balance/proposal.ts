@@ -6,13 +6,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { CommandResult } from '../commands.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
-import { levelRefusal } from '../reassignment/groups.ts'
+import { reassignmentLevelError } from '../reassignment/groups.ts'
 import { membershipOf, nodeIdsOf, targetOf } from '../reassignment/membership.ts'
-import { type BalancePlan, inTurns, planBalance } from './planner.ts'
-import type { Retarget } from './replica-choice.ts'
+import { type BalancePlan, runPausableWork, planBalance } from './planner.ts'
+import type { ReplicaChange } from './replica-choice.ts'
 import { type ClusterProbe, DISK_HEADROOM, surveyOf } from './survey.ts'
 
-export type Proposal =
+export type BalanceProposal =
   /** `mayPass` marks an obstacle that may be transient, such as an election or a brief node outage. */
   | { readonly obstacle: string; readonly mayPass?: true }
   | { readonly obstacle?: undefined; readonly plan: BalancePlan; readonly notes: readonly string[] }
@@ -22,8 +22,8 @@ export async function proposeBalance(
   image: MetadataImage,
   probe: ClusterProbe,
   timers: Pick<Timers, 'soon'>,
-): Promise<Proposal> {
-  const tooOld = levelRefusal(image)?.errorMessage
+): Promise<BalanceProposal> {
+  const tooOld = reassignmentLevelError(image)?.errorMessage
   if (typeof tooOld === 'string') return { obstacle: tooOld }
   const leaving = [...image.members.values()].find((member) => member.leaving)
   if (leaving !== undefined) {
@@ -43,7 +43,7 @@ export async function proposeBalance(
   }
   const present = nodes.filter(({ nodeId }) => !silent.includes(nodeId))
   const pinned = partitions.map((one) => (one.isMoving ? { ...one, isPinned: true } : one))
-  const plan = await inTurns(planBalance({ nodes: present, partitions: pinned }), timers)
+  const plan = await runPausableWork(planBalance({ nodes: present, partitions: pinned }), timers)
   const notes = nodes.flatMap(({ nodeId, spareBytes }) =>
     spareBytes >= 0 ? [] : [`Node ${nodeId} gets no replicas: ${whyNot(nodeId, probe)}.`],
   )
@@ -59,7 +59,7 @@ function whyNot(nodeId: NodeId, probe: ClusterProbe): string {
 /** The maximum number of reassignments in one controller command. */
 export const REASSIGNMENTS_PER_BATCH = 1_000
 
-export interface Submitted {
+export interface SubmitMovesResult {
   readonly started: number
   /** The first refusal. The batches after it were not submitted. */
   readonly refusal: (CommandResult & { readonly topic: string }) | undefined
@@ -68,8 +68,8 @@ export interface Submitted {
 /** Skips a partition that was deleted or reassigned after the plan was made. */
 export async function submitMoves(
   controller: Pick<MetadataView, 'image' | 'alterReassignments'>,
-  moves: readonly Retarget[],
-): Promise<Submitted> {
+  moves: readonly ReplicaChange[],
+): Promise<SubmitMovesResult> {
   let started = 0
   for (let at = 0; at < moves.length; at += REASSIGNMENTS_PER_BATCH) {
     const batch = moves
@@ -87,7 +87,7 @@ export async function submitMoves(
   return { started, refusal: undefined }
 }
 
-function isAsPlanned({ topics }: MetadataImage, move: Retarget): boolean {
+function isAsPlanned({ topics }: MetadataImage, move: ReplicaChange): boolean {
   const partition = topics.get(move.topic)?.partitions[move.partition]
   if (partition === undefined) return false
   return nodeIdsOf(targetOf(membershipOf(partition))).join() === move.replicas.join()

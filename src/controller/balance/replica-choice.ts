@@ -1,18 +1,18 @@
 // Plans that add or drop single replicas: changing a topic's replication factor, and replacing the replicas of dead nodes.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { BalanceNode, BalancePartition, Work } from './layout.ts'
+import type { BalanceNode, BalancePartition, PausableWork } from './layout.ts'
 import type { BalanceInput } from './planner.ts'
 
-export interface Retarget {
+export interface ReplicaChange {
   readonly topic: string
   readonly partition: number
   readonly replicas: readonly NodeId[]
   readonly target: readonly NodeId[]
 }
 
-export interface RetargetPlan {
-  readonly moves: readonly Retarget[]
+export interface ReplicaChangePlan {
+  readonly moves: readonly ReplicaChange[]
   /** Partitions for which no node can take another replica. */
   readonly unplaced: readonly BalancePartition[]
 }
@@ -28,11 +28,11 @@ export function planReplicationFactor(
     readonly factor: number
     readonly isInSync: (partition: number, nodeId: NodeId) => boolean
   },
-): RetargetPlan {
+): ReplicaChangePlan {
   const { topic, factor, isInSync } = change
   const chooser = new ReplicaChooser(input.nodes)
   for (const one of input.partitions) chooser.count(one)
-  const moves: Retarget[] = []
+  const moves: ReplicaChange[] = []
   const unplaced: BalancePartition[] = []
   for (const one of input.partitions) {
     const { partition, replicas } = one
@@ -54,13 +54,13 @@ export function planReplicationFactor(
 }
 
 /** A substitute goes to the end of the replicas, so that a survivor becomes the preferred leader. Pinned partitions stay. */
-export function* planReplacements(input: BalanceInput, dead: ReadonlySet<NodeId>): Work<RetargetPlan> {
+export function* planReplacements(input: BalanceInput, dead: ReadonlySet<NodeId>): PausableWork<ReplicaChangePlan> {
   const chooser = new ReplicaChooser(input.nodes)
   for (const one of input.partitions) {
     chooser.count(one)
     yield 20
   }
-  const moves: Retarget[] = []
+  const moves: ReplicaChange[] = []
   const unplaced: BalancePartition[] = []
   for (const one of input.partitions) {
     const { topic, partition, replicas } = one

@@ -33,7 +33,7 @@ export interface SurveyedPartition extends BalancePartition {
 }
 
 /** Reassignments in progress count as complete. A node that can't take replicas is listed without spare bytes. */
-export interface Survey extends BalanceInput {
+export interface ClusterSurvey extends BalanceInput {
   readonly partitions: readonly SurveyedPartition[]
   /** Brokers that are down, or did not report their disks. */
   readonly silent: readonly NodeId[]
@@ -46,7 +46,7 @@ export async function surveyOf(
   image: MetadataImage,
   probe: ClusterProbe,
   timers: Pick<Timers, 'soon'>,
-): Promise<Survey> {
+): Promise<ClusterSurvey> {
   const turns = new Turns(timers)
   const ids: LogId[] = []
   for (const topic of image.topics.values()) {

@@ -3,7 +3,7 @@
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import { isKnown, Level, rangeText } from '../../base/format-level.ts'
+import { isLevelInRange, Level, formatLevelRange } from '../../base/format-level.ts'
 import { json } from '../../protocol/json.ts'
 import type { Decision } from '../../replicated-log/state-machine.ts'
 import { defineCommand, DONE, failed, RESULT_FIELDS } from '../commands.ts'
@@ -37,7 +37,7 @@ const memberChange = json.variants({
 export type MemberChange = json.Infer<typeof memberChange>
 export type JoinMember = Extract<MemberChange, { kind: 'join' }>
 
-/** `nodeId` is null on an error. */
+/** `nodeIdType` is null on an error. */
 const memberResult = json.object({ ...RESULT_FIELDS, nodeId: json.nullable(json.nodeId) })
 export type MemberResult = json.Infer<typeof memberResult>
 
@@ -170,9 +170,9 @@ function identityProblem(
 
 function compatibilityProblem(image: MetadataImage, join: JoinMember): string | undefined {
   const level = levelOf(image)
-  if (!isKnown(join.levels, level)) {
+  if (!isLevelInRange(join.levels, level)) {
     return (
-      `The cluster is at feature level ${level}, and this version of Chronik supports ${rangeText(join.levels)}. ` +
+      `The cluster is at feature level ${level}, and this version of Chronik supports ${formatLevelRange(join.levels)}. ` +
       'Install the version that the other nodes run.'
     )
   }

@@ -3,14 +3,14 @@
 import type { NodeId } from '../../base/brand.ts'
 import { bool, field, nullable, string } from '../../protocol/schema.ts'
 import type { BrokerImage } from '../metadata/metadata-image.ts'
-import { define, form, nodeId } from '../records/definition.ts'
+import { defineRecord, recordFormat, nodeIdType } from '../records/definition.ts'
 import type { MemberImage, MembersImage } from './member-image.ts'
 
 /** A node joins, or its entry changes. */
-export const member = define({
+export const member = defineRecord({
   id: 32,
-  form: form('MemberRecord', [
-    field('nodeId', nodeId),
+  form: recordFormat('MemberRecord', [
+    field('nodeId', nodeIdType),
     field('directoryId', string),
     field('raft', nullable(string)),
     field('machine', nullable(string)),
@@ -29,9 +29,9 @@ export const member = define({
 })
 
 /** A node is removed permanently, with its registration and its dynamic configs. */
-export const memberRemoved = define({
+export const memberRemoved = defineRecord({
   id: 33,
-  form: form('MemberRemovedRecord', [field('nodeId', nodeId), field('directoryId', string)]),
+  form: recordFormat('MemberRemovedRecord', [field('nodeId', nodeIdType), field('directoryId', string)]),
   apply: (state, { nodeId: id, directoryId }) => ({
     ...state,
     members: new Map([...state.members].filter(([other]) => other !== id)),
@@ -47,7 +47,7 @@ export const memberRemoved = define({
 })
 
 /** The members after a broker has registered. */
-export function withRegistered(
+export function membersWithBroker(
   members: MembersImage['members'],
   { nodeId: id, directoryId, raft }: BrokerImage,
 ): ReadonlyMap<NodeId, MemberImage> {

@@ -5,7 +5,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { machineCount, placementNodes } from '../placement.ts'
 import { followsClusterSize } from '../reassignment/internal-replication.ts'
-import { holdersOf, nodeIdsOf, replicationFactorOf, targetOf } from '../reassignment/membership.ts'
+import { replicaHoldersOf, nodeIdsOf, replicationFactorOf, targetOf } from '../reassignment/membership.ts'
 import { isLeaving } from './member-image.ts'
 
 const TOPICS_NAMED_MAX = 5
@@ -19,7 +19,7 @@ export interface Departure {
 }
 
 /** Returns the other shards of the machine whose first shard is this node. */
-export const furtherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeId[] =>
+export const otherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeId[] =>
   [...members.values()]
     .filter((one) => one.nodeId !== nodeId && one.machine === String(nodeId))
     .map((one) => one.nodeId)
@@ -27,7 +27,7 @@ export const furtherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): Nod
 /** A first shard serves its machine's HTTP port, so it does not leave without the others. */
 export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): string | undefined {
   const first = nodes.at(-1)!
-  const staying = furtherShardsOf(image, first).filter((id) => !nodes.includes(id) && !isLeaving(image, id))
+  const staying = otherShardsOf(image, first).filter((id) => !nodes.includes(id) && !isLeaving(image, id))
   if (staying.length === 0) return undefined
   return (
     `Node ${first} is the first shard of a machine that also runs node${staying.length === 1 ? '' : 's'} ${staying.join(', ')}. ` +
@@ -74,9 +74,9 @@ function capacityObstacle(
  */
 export function removalObstacle(image: MetadataImage, nodeId: NodeId, founders: readonly NodeId[]): string | undefined {
   const group = image.metadataGroup
-  const voters = group === undefined ? founders : nodeIdsOf([...holdersOf(group), ...targetOf(group)])
+  const voters = group === undefined ? founders : nodeIdsOf([...replicaHoldersOf(group), ...targetOf(group)])
   if (voters.includes(nodeId)) return `Node ${nodeId} is still a metadata voter.`
-  if (furtherShardsOf(image, nodeId).length > 0) return `Node ${nodeId} still has further shards.`
+  if (otherShardsOf(image, nodeId).length > 0) return `Node ${nodeId} still has further shards.`
   for (const { name, partitions } of image.topics.values()) {
     const held = partitions.find(({ replicas }) => replicas.includes(nodeId))
     if (held !== undefined) return `Node ${nodeId} still holds a replica of ${name}-${held.index}.`

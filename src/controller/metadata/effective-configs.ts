@@ -12,13 +12,13 @@ import {
   resolveGroupConfigs,
   resolveTopicConfigs,
 } from '../../base/config/resolve.ts'
-import { neverBoth } from '../../base/config/tiered-topics.ts'
+import { withoutCompactionIfTiered } from '../../base/config/tiered-topics.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map()
 
-export class ConfigsInForce {
+export class EffectiveConfigCache {
   readonly #nodeId: NodeId
   readonly #staticConfigs: ConfigTexts
   readonly #image: () => MetadataImage
@@ -60,7 +60,7 @@ export class ConfigsInForce {
     const cached = this.#topics.get(topic)
     if (cached !== undefined) return cached
     this.#topicDefaults ??= resolveTopicConfigs(this.brokerLayers)
-    const configs = neverBoth(overrideTopicConfigs(this.#topicDefaults, topic.configs))
+    const configs = withoutCompactionIfTiered(overrideTopicConfigs(this.#topicDefaults, topic.configs))
     this.#topics.set(topic, configs)
     return configs
   }
@@ -80,7 +80,7 @@ export class ConfigsInForce {
   }
 
   /** Clears the caches. Call it when broker configs change. */
-  forget(): void {
+  invalidate(): void {
     this.#topics = new WeakMap()
     this.#groups = new WeakMap()
     this.#topicDefaults = undefined

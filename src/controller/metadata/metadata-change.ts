@@ -3,7 +3,7 @@
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 import { kindOf, type MetadataRecord } from './metadata-records.ts'
 
-export function changeOf(
+export function metadataChangeOf(
   before: MetadataImage,
   image: MetadataImage,
   records: readonly MetadataRecord[],

@@ -34,7 +34,7 @@ export interface MetadataImage extends MembersImage {
   readonly users: ReadonlyMap<string, UserImage>
   /** Keyed by token id. May include recently expired tokens. */
   readonly delegationTokens: ReadonlyMap<string, DelegationToken>
-  /** See `decoyOf`. Undefined until the first user is created. */
+  /** See `decoyScramCredential`. Undefined until the first user is created. */
   readonly decoySeed: Uint8Array | undefined
   /** The partitions that are being reassigned (`movingPartitions`). */
   readonly reassignments: ReadonlyMap<LogId, PartitionKey>
@@ -56,7 +56,7 @@ export interface MetadataImage extends MembersImage {
   readonly bucketLease: BucketLease | undefined
   /** By topic id: the topics that a cluster link copies, or has copied. */
   readonly links: ReadonlyMap<string, TopicLink>
-  /** By `reportKey`: what each link process could not copy. */
+  /** By `linkReportKey`: what each link process could not copy. */
   readonly linkReports: ReadonlyMap<string, LinkReport>
 }
 

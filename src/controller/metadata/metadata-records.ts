@@ -4,7 +4,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
+import { KNOWN_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { member, memberRemoved } from '../members/member-records.ts'
 import { accessRule } from '../records/acl.ts'
 import { broker } from '../records/broker.ts'
@@ -29,7 +29,7 @@ import { tier } from '../records/tier.ts'
 import { topic } from '../records/topic.ts'
 import { topicConfig } from '../records/topic-config.ts'
 import { topicDeleted } from '../records/topic-deleted.ts'
-import { inRecords } from '../records/topics.ts'
+import { splitPartitionsIntoRecords } from '../records/topics.ts'
 import { user } from '../records/user.ts'
 
 /** In snapshot order: each type follows those that it depends on. The level comes first, because any other record may require it. */
@@ -87,10 +87,10 @@ export const kindOf = ({ type }: MetadataRecord): AnyKind => BY_TYPE[type]
 const ID_BYTES = 2
 
 export function encodeMetadataRecord(record: MetadataRecord): Uint8Array {
-  return encodeAs(kindOf(record), record)
+  return encodeRecordOfKind(kindOf(record), record)
 }
 
-export function encodeAs({ id, form }: AnyKind, fields: object): Uint8Array {
+export function encodeRecordOfKind({ id, form }: AnyKind, fields: object): Uint8Array {
   const body = form.encode(fields)
   const value = new Uint8Array(ID_BYTES + body.length)
   value[1] = id
@@ -105,7 +105,10 @@ export function isSecretRecord(value: Uint8Array | null): boolean {
 }
 
 /** Throws on a record that this version does not support. */
-export function decodeMetadataRecord(value: Uint8Array | null, known: LevelRange = KNOWN_LEVELS): MetadataRecord {
+export function decodeMetadataRecord(
+  value: Uint8Array | null,
+  known: FeatureLevelRange = KNOWN_LEVELS,
+): MetadataRecord {
   assert(value !== null && value.length > ID_BYTES, 'a metadata record without a value')
   const id = (value[0]! << 8) | value[1]!
   const found = BY_ID.get(id)
@@ -121,7 +124,7 @@ export function decodeMetadataRecord(value: Uint8Array | null, known: LevelRange
 
 /** The records of a new topic. */
 export function newTopicRecords(created: Extract<MetadataRecord, { type: 'topic' }>): MetadataRecord[] {
-  const [first, ...rest] = inRecords(created.assignments)
+  const [first, ...rest] = splitPartitionsIntoRecords(created.assignments)
   const more = rest.map(({ piece }) => ({ topicId: created.id, assignments: piece }))
   return [
     { ...created, assignments: first?.piece ?? [] },
@@ -130,5 +133,5 @@ export function newTopicRecords(created: Extract<MetadataRecord, { type: 'topic'
 }
 
 export function newPartitionRecords(topicId: string, added: Assignments): MetadataRecord[] {
-  return inRecords(added).map(({ piece }) => ({ type: 'partitions', topicId, assignments: piece }))
+  return splitPartitionsIntoRecords(added).map(({ piece }) => ({ type: 'partitions', topicId, assignments: piece }))
 }

@@ -5,13 +5,13 @@
 
 import { assert } from '../../base/assert.ts'
 import type { Offset } from '../../base/brand.ts'
-import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
+import { KNOWN_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import {
   decodeMetadataRecord,
-  encodeAs,
+  encodeRecordOfKind,
   isSecretRecord,
   METADATA_KINDS,
   type MetadataRecord,
@@ -40,13 +40,16 @@ export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart 
 export function decodeMetadataSnapshot(
   bytes: Uint8Array,
   offset: Offset,
-  known: LevelRange = KNOWN_LEVELS,
+  known: FeatureLevelRange = KNOWN_LEVELS,
 ): MetadataState {
   return applyMetadata(EMPTY_METADATA, recordsOfSnapshot(bytes, known), offset)
 }
 
 /** Throws like `decodeMetadataSnapshot`. */
-export function recordsOfSnapshot(bytes: Uint8Array, known: LevelRange = KNOWN_LEVELS): readonly MetadataRecord[] {
+export function recordsOfSnapshot(
+  bytes: Uint8Array,
+  known: FeatureLevelRange = KNOWN_LEVELS,
+): readonly MetadataRecord[] {
   const reader = new Reader(bytes)
   const version = reader.int8()
   if (version !== VERSION) {
@@ -66,7 +69,7 @@ function* encodedRecords(image: MetadataImage): Iterable<Uint8Array> {
   const ofTopics: ((topic: TopicImage) => readonly Uint8Array[])[] = []
   for (const kind of METADATA_KINDS) {
     const { snapshot } = kind
-    const encoded = (fields: object): Uint8Array => encodeAs(kind, fields)
+    const encoded = (fields: object): Uint8Array => encodeRecordOfKind(kind, fields)
     if (snapshot === 'nothing') continue
     if ('ofCluster' in snapshot) yield* snapshot.ofCluster(image).map(encoded)
     else ofTopics.push((topic) => snapshot.ofTopic(topic, image).map(encoded))

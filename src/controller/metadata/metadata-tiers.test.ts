@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import type { TierChange } from '../../base/tier-state.ts'
 import { type CommandResult, DONE, failed } from '../commands.ts'
-import type { SeenTierChange } from '../change-tiers.ts'
+import type { GuardedTierChange } from '../change-tiers.ts'
 import { MetadataTiers } from './metadata-tiers.ts'
 import { EMPTY_METADATA } from './metadata-state.ts'
 import { openController } from '../testing/controller-double.ts'
@@ -27,8 +27,8 @@ const change = (partition: number, before: string | null, to: string): TierChang
 /** Responds to each command with the next of `results`, repeating the last one. */
 function rig(...results: readonly CommandResult[]) {
   const time = new FakeClock()
-  const asked: (readonly SeenTierChange[])[] = []
-  const changeTiers = (changes: readonly SeenTierChange[]): Promise<CommandResult[]> => {
+  const asked: (readonly GuardedTierChange[])[] = []
+  const changeTiers = (changes: readonly GuardedTierChange[]): Promise<CommandResult[]> => {
     const result = results[Math.min(asked.length, results.length - 1)]!
     asked.push(changes)
     return Promise.resolve(changes.map(() => result))

@@ -6,7 +6,7 @@ import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type CommandResult, isUndecided } from '../commands.ts'
-import type { SeenTierChange } from '../change-tiers.ts'
+import type { GuardedTierChange } from '../change-tiers.ts'
 import type { Env } from '../../env/env.ts'
 import { RetryLoop } from '../../env/retry.ts'
 import type { MetadataView } from './metadata-view.ts'
@@ -16,8 +16,8 @@ export interface MetadataTiersOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
 }
 
-interface Asked {
-  readonly change: SeenTierChange
+interface PendingChange {
+  readonly change: GuardedTierChange
   readonly answer: (result: CommandResult) => void
 }
 
@@ -31,7 +31,7 @@ const RETRY_MS = 500
 export class MetadataTiers {
   readonly #controller: MetadataTiersOptions['controller']
   readonly #env: Pick<Env, 'clock' | 'timers'>
-  #asked: Asked[] = []
+  #pending: PendingChange[] = []
 
   constructor({ controller, env }: MetadataTiersOptions) {
     this.#controller = controller
@@ -63,22 +63,22 @@ export class MetadataTiers {
     return 'unknown'
   }
 
-  #submit(change: SeenTierChange): Promise<CommandResult> {
+  #submit(change: GuardedTierChange): Promise<CommandResult> {
     return new Promise((answer) => {
-      if (this.#asked.length === 0) this.#env.timers.soon(() => this.#flush())
-      this.#asked.push({ change, answer })
+      if (this.#pending.length === 0) this.#env.timers.soon(() => this.#flush())
+      this.#pending.push({ change, answer })
     })
   }
 
   #flush(): void {
-    const all = this.#asked
-    this.#asked = []
+    const all = this.#pending
+    this.#pending = []
     for (let at = 0; at < all.length; at += CHANGES_MAX) {
       void this.#command(all.slice(at, at + CHANGES_MAX))
     }
   }
 
-  async #command(asked: readonly Asked[]): Promise<void> {
+  async #command(asked: readonly PendingChange[]): Promise<void> {
     const results = await this.#controller.changeTiers(asked.map(({ change }) => change))
     assert(results.length === asked.length, 'a change of a tier without its answer')
     for (const [i, { answer }] of asked.entries()) answer(results[i]!)

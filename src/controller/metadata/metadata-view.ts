@@ -5,7 +5,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { ConfigLayers } from '../../base/config/resolve.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
-import type { LevelRange } from '../../base/format-level.ts'
+import type { FeatureLevelRange } from '../../base/format-level.ts'
 import type { ControllerCommands } from '../command-table.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 
@@ -16,7 +16,7 @@ export interface MetadataView extends ControllerCommands {
   /** The leader of the metadata log, or undefined if none is known. */
   readonly controllerId: NodeId | undefined
   /** The feature levels that this node's build supports. `levelOf` gives the active one. */
-  readonly knownLevels: LevelRange
+  readonly knownLevels: FeatureLevelRange
   /** The listener is called synchronously and in order after each applied batch. Returns a function that unsubscribes it. */
   onChange(listener: (change: MetadataChange) => void): () => void
   /** Where the topic's configs come from, for DescribeConfigs (`describeTopicConfigs`). */

@@ -9,7 +9,7 @@ import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { assignmentProblem } from '../placement.ts'
 import type { ReassignPartition } from './commands.ts'
-import { levelRefusal, votersOn, votersRecords } from './groups.ts'
+import { reassignmentLevelError, votersForNodes, votersRecords } from './groups.ts'
 import { replicationFactorMin } from './internal-replication.ts'
 import { type GroupMembership, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
 import { stepIdOf, withNewTarget } from './transitions.ts'
@@ -40,7 +40,7 @@ export function decideAlterReassignments(
     const target =
       item.replicas === null
         ? cancelledTarget(group, name, context)
-        : (levelRefusal(image) ?? chosenTarget(image, group, item.replicas, context))
+        : (reassignmentLevelError(image) ?? chosenTarget(image, group, item.replicas, context))
     if ('errorCode' in target) return target
     const sizeMin = replicationFactorMin(image, topic, context)
     if (target.length < sizeMin) {
@@ -89,5 +89,5 @@ function chosenTarget(
       `The replication factor would change from ${present} to ${replicas.length}, which the request does not allow.`,
     )
   }
-  return votersOn(image, group, replicas)
+  return votersForNodes(image, group, replicas)
 }

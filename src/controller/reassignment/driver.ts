@@ -3,7 +3,7 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import { eraOf } from '../../base/era.ts'
+import { epochEraOf } from '../../base/era.ts'
 import { Level } from '../../base/format-level.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
@@ -19,7 +19,7 @@ import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
 import { placementNodes } from '../placement.ts'
 import { planTargets } from './evacuation.ts'
-import { votersOn, votersRecords } from './groups.ts'
+import { votersForNodes, votersRecords } from './groups.ts'
 import { areSameVoters, type GroupMembership, membershipOf, targetOf } from './membership.ts'
 import {
   chooseMetadataVoters,
@@ -28,7 +28,7 @@ import {
   metadataMembership,
 } from './metadata-quorum.ts'
 import { type NodeHealth, planSteps } from './steps.ts'
-import { type Moment, stepIdOf, withNewTarget } from './transitions.ts'
+import { type StepStamp, stepIdOf, withNewTarget } from './transitions.ts'
 
 export interface ReassignmentDriverOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host'>
@@ -123,7 +123,7 @@ export class ReassignmentDriver {
 
   #plan(state: MetadataState, health: NodeHealth, withTargets: boolean): MetadataRecord[] {
     const { env, log, configs } = this.#options
-    const moment = { stepId: stepIdOf(state, eraOf(log.role.epoch)), nowMs: env.clock.nowMs() }
+    const moment = { stepId: stepIdOf(state, epochEraOf(log.role.epoch)), nowMs: env.clock.nowMs() }
     const targets = withTargets ? this.#planTargets(state, health, moment) : new Map()
     const steps = planSteps(votersRecords(targets).reduce(applyRecord, state), {
       health,
@@ -133,14 +133,14 @@ export class ReassignmentDriver {
     return votersRecords(new Map([...targets, ...steps]))
   }
 
-  #planTargets(image: MetadataImage, { isUp, isGone }: NodeHealth, moment: Moment): Map<LogId, GroupMembership> {
+  #planTargets(image: MetadataImage, { isUp, isGone }: NodeHealth, moment: StepStamp): Map<LogId, GroupMembership> {
     const { nodeId: controllerId, log, configs } = this.#options
     const nodes = placementNodes(image, isUp)
     const targets = new Map<LogId, GroupMembership>()
     const quorum = haveMachinesChanged(image, log.voters) ? metadataMembership(image, log.voters) : undefined
     if (quorum !== undefined && nodes.length > 0) {
       const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId })
-      const voters = votersOn(image, quorum, chosen)
+      const voters = votersForNodes(image, quorum, chosen)
       if (!areSameVoters(voters, targetOf(quorum))) {
         targets.set(METADATA_LOG_ID, withNewTarget(quorum, voters, moment))
       }
@@ -151,7 +151,7 @@ export class ReassignmentDriver {
     for (const { topic: name, partition, to } of moves) {
       const topic = image.topics.get(name)!
       const group = membershipOf(topic.partitions[partition]!)
-      targets.set(logIdOf(topic, partition), withNewTarget(group, votersOn(image, group, to), moment))
+      targets.set(logIdOf(topic, partition), withNewTarget(group, votersForNodes(image, group, to), moment))
     }
     if (moves.length === 0 && image.reassignments.size === 0) this.#settled = { image, up }
     this.#areTargetsDue ||= moves.length === TARGETS_PER_PASS_MAX || targets.has(METADATA_LOG_ID)

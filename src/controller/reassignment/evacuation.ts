@@ -7,7 +7,7 @@ import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import { machineCount, machineNameOf, machineOf, type PlacementNode, placementNodes, rackOf } from '../placement.ts'
 import { fittedReplicationFactor, followsClusterSize, replicationFactorMin } from './internal-replication.ts'
-import { holdersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
+import { replicaHoldersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
 
 export interface PlannedMove {
@@ -139,7 +139,7 @@ class TargetPlanner {
       : target.length
     const kept = this.#trimmed(target.filter(stays), size)
     const added: NodeId[] = []
-    const holders = nodeIdsOf(holdersOf(group))
+    const holders = nodeIdsOf(replicaHoldersOf(group))
     while (kept.length + added.length < size) {
       const next = this.#best([...kept, ...added], { target, holders })
       if (next === undefined) return undefined

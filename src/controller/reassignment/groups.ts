@@ -7,7 +7,7 @@ import { type CommandResult, failed } from '../commands.ts'
 import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { partitionOfLog } from '../records/tier.ts'
-import { type GroupMembership, holdersOf, membershipOf } from './membership.ts'
+import { type GroupMembership, replicaHoldersOf, membershipOf } from './membership.ts'
 
 /** Undefined for a deleted topic, and for the metadata group before its first change. */
 export function groupOf(image: MetadataImage, id: LogId): GroupMembership | undefined {
@@ -35,19 +35,19 @@ export function votersRecords(groups: ReadonlyMap<LogId, GroupMembership>): Meta
 }
 
 /** A node that holds a replica keeps the directory that the group knows it by. The others must be registered. */
-export function votersOn(
+export function votersForNodes(
   { brokers }: Pick<MetadataImage, 'brokers'>,
   group: GroupMembership,
   nodeIds: readonly number[],
 ): Voter[] {
-  const holders = holdersOf(group)
+  const holders = replicaHoldersOf(group)
   return nodeIds.map((id) => {
     const { nodeId, directoryId } = holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
     return { nodeId, directoryId }
   })
 }
 
-export function levelRefusal(image: MetadataImage): CommandResult | undefined {
+export function reassignmentLevelError(image: MetadataImage): CommandResult | undefined {
   if (levelOf(image) >= Level.MEMBERSHIP) return undefined
   return failed(
     'UNSUPPORTED_VERSION',

@@ -65,12 +65,12 @@ export const hasVoter = (voters: readonly Voter[], voter: Voter): boolean =>
 export const areSameVoters = (a: readonly Voter[], b: readonly Voter[]): boolean =>
   a.length === b.length && a.every((voter) => hasVoter(b, voter))
 
-export const without = (voters: readonly Voter[], others: readonly Voter[]): Voter[] =>
+export const votersWithout = (voters: readonly Voter[], others: readonly Voter[]): Voter[] =>
   voters.filter((voter) => !hasVoter(others, voter))
 
 /** Keeps the order of first appearance. */
 export const unionOf = (...sets: readonly (readonly Voter[])[]): Voter[] =>
-  sets.reduce<Voter[]>((all, set) => [...all, ...without(set, all)], [])
+  sets.reduce<Voter[]>((all, set) => [...all, ...votersWithout(set, all)], [])
 
 export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ nodeId }) => nodeId)
 
@@ -87,7 +87,7 @@ export function initialMembership(voters: readonly Voter[]): GroupMembership {
 }
 
 /** The nodes that must keep a replica: the recorded voters, and any node that may have become a voter since. */
-export function holdersOf({ voters, reassignment }: GroupMembership): readonly Voter[] {
+export function replicaHoldersOf({ voters, reassignment }: GroupMembership): readonly Voter[] {
   if (reassignment?.step === undefined) return voters
   return unionOf(voters, reassignment.step.voters, reassignment.superseded)
 }
@@ -101,13 +101,13 @@ export const replicationFactorOf = ({ membership, replicas }: PartitionImage): n
 
 /** Kafka's adding replicas: in the target, and not voters yet. */
 export function addingReplicas({ membership }: PartitionImage): NodeId[] {
-  return membership === undefined ? [] : nodeIdsOf(without(targetOf(membership), membership.voters))
+  return membership === undefined ? [] : nodeIdsOf(votersWithout(targetOf(membership), membership.voters))
 }
 
 /** Kafka's removing replicas: they hold a replica and are not in the target. */
 export function removingReplicas({ membership }: PartitionImage): NodeId[] {
   if (membership === undefined) return []
-  return nodeIdsOf(without(holdersOf(membership), targetOf(membership)))
+  return nodeIdsOf(votersWithout(replicaHoldersOf(membership), targetOf(membership)))
 }
 
 /** The partitions that are being reassigned, without a scan of the others. The metadata group is not among them. */

@@ -7,12 +7,12 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { backupImage } from '../metadata/backup-image.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../metadata/metadata-image.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot, recordsOfSnapshot } from '../metadata/metadata-snapshot.ts'
-import { place, type PlacementNode } from '../placement.ts'
+import { placeReplicas, type PlacementNode } from '../placement.ts'
 import { NODE_GONE_MS } from './driver.ts'
 import { planEvacuation } from './evacuation.ts'
 import {
   addingReplicas,
-  holdersOf,
+  replicaHoldersOf,
   initialMembership,
   membershipOf,
   nodeIdsOf,
@@ -27,7 +27,7 @@ async function withTopic(nodes: number, replicas: readonly number[]) {
   const cluster = await MovingCluster.open(nodes)
   await cluster.finish()
   await cluster.create('t', [replicas])
-  const holders = (): number[] => sorted(nodeIdsOf(holdersOf(membershipOf(cluster.partition('t')))))
+  const holders = (): number[] => sorted(nodeIdsOf(replicaHoldersOf(membershipOf(cluster.partition('t')))))
   return { cluster, id: cluster.idOf('t'), holders }
 }
 
@@ -213,10 +213,10 @@ test('metadata voters spread over racks and machines, and grow only with nodes t
 
 test('placement never puts two replicas on one machine', () => {
   const nodes = nodesOf('a1 a1 a2 a2 a3- a3-')
-  const placed = place(nodes, { from: 0, count: 24, replicationFactor: 3 })
+  const placed = placeReplicas(nodes, { from: 0, count: 24, replicationFactor: 3 })
   assert.ok(placed.ok)
   for (const ids of placed.assignments) assert.equal(new Set(ids.map((id) => nodes[id - 1]!.machine)).size, 3)
-  assert.equal(place(nodes, { from: 0, count: 1, replicationFactor: 4 }).ok, false)
+  assert.equal(placeReplicas(nodes, { from: 0, count: 1, replicationFactor: 4 }).ok, false)
 })
 
 test('snapshots keep reassignments, and a backup sees only their targets', async () => {

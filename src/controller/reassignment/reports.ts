@@ -6,7 +6,7 @@ import { type CommandResult, DONE, failed } from '../commands.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import type { ConfigurationReport } from './commands.ts'
-import { groupOf, levelRefusal, votersRecords } from './groups.ts'
+import { groupOf, reassignmentLevelError, votersRecords } from './groups.ts'
 import type { GroupMembership } from './membership.ts'
 import { stepIdOf, withReport } from './transitions.ts'
 
@@ -15,7 +15,7 @@ export function decideReports(
   reports: readonly ConfigurationReport[],
   { era }: { readonly era: number },
 ): Decision<MetadataRecord, CommandResult[]> {
-  const refusal = levelRefusal(image)
+  const refusal = reassignmentLevelError(image)
   if (refusal !== undefined) return { changes: [], response: reports.map(() => refusal) }
   const changed = new Map<LogId, GroupMembership>()
   const response = reports.map((report) => {

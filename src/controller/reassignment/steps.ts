@@ -4,7 +4,7 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import { machineNameOf } from '../placement.ts'
-import { type GroupMembership, movingPartitions, nodeIdsOf, without } from './membership.ts'
+import { type GroupMembership, movingPartitions, nodeIdsOf, votersWithout } from './membership.ts'
 import { withStep } from './transitions.ts'
 
 /** How the controller sees the nodes at this moment. */
@@ -49,7 +49,7 @@ export function planSteps(
     if (step === undefined) {
       const isWhole = voters.every(({ nodeId }) => health.isReachable(nodeId))
       ;(isWhole ? waiting : urgent).push(moving)
-    } else if (nodeIdsOf(without(step.voters, voters)).some(health.isGone)) {
+    } else if (nodeIdsOf(votersWithout(step.voters, voters)).some(health.isGone)) {
       planned.set(moving.id, withStep(moving.membership, voters, stepId))
     } else if (hasMajority(voters, health.isReachable)) {
       // A group without a majority makes no progress, and must not hold up the others.
@@ -81,7 +81,7 @@ function* movingGroups(image: MetadataImage): Iterable<Moving> {
 }
 
 const changedNodes = (before: readonly Voter[], after: readonly Voter[]): NodeId[] =>
-  nodeIdsOf([...without(before, after), ...without(after, before)])
+  nodeIdsOf([...votersWithout(before, after), ...votersWithout(after, before)])
 
 interface StepChoice {
   readonly voters: readonly Voter[]
@@ -107,12 +107,12 @@ export function nextVoters(choice: StepChoice): readonly Voter[] | undefined {
 
 function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
   const { voters, target, image, health, canChange } = choice
-  const adding = without(target, voters)
-  const removing = without(voters, target)
+  const adding = votersWithout(target, voters)
+  const removing = votersWithout(voters, target)
   const down = removing.find(({ nodeId }) => !health.isReachable(nodeId))
   if (adding.length === 0) {
     if (target.length === 1 && voters.length <= 3) return target
-    return without(voters, [down ?? removing.at(-1)!])
+    return votersWithout(voters, [down ?? removing.at(-1)!])
   }
   const ready = adding.filter(({ nodeId }) => health.isUp(nodeId) && canChange(nodeId))
   const neighbourOf = (added: Voter): Voter | undefined =>

@@ -6,9 +6,16 @@
 import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { ConfigurationReport } from './commands.ts'
-import { areSameVoters, type GroupMembership, hasVoter, holdersOf, unionOf, without } from './membership.ts'
+import {
+  areSameVoters,
+  type GroupMembership,
+  hasVoter,
+  replicaHoldersOf,
+  unionOf,
+  votersWithout,
+} from './membership.ts'
 
-export interface Moment {
+export interface StepStamp {
   /** The id for any step that this decision sets (`stepIdOf`). */
   readonly stepId: number
   readonly nowMs: number
@@ -24,7 +31,7 @@ export const stepIdOf = ({ offset }: Pick<MetadataImage, 'offset'>, era: number)
 export function withNewTarget(
   group: GroupMembership,
   target: readonly Voter[],
-  { stepId, nowMs }: Moment,
+  { stepId, nowMs }: StepStamp,
 ): GroupMembership {
   const running = group.reassignment
   const before = running?.target ?? group.voters
@@ -38,8 +45,8 @@ export function withNewTarget(
   const next = { ...group, reassignment }
   if (reassignment.step === undefined) return settled(next)
   // A step that also leads to the new target keeps what it has copied.
-  const added = without(reassignment.step.voters, group.voters)
-  const removed = without(group.voters, reassignment.step.voters)
+  const added = votersWithout(reassignment.step.voters, group.voters)
+  const removed = votersWithout(group.voters, reassignment.step.voters)
   const isOnTheWay =
     added.every((voter) => hasVoter(target, voter)) && removed.every((voter) => !hasVoter(target, voter))
   return isOnTheWay ? next : withStep(next, group.voters, stepId)
@@ -48,7 +55,7 @@ export function withNewTarget(
 /** Sets the step of a running reassignment. With the recorded voters, it withdraws the current step. */
 export function withStep(group: GroupMembership, voters: readonly Voter[], stepId: number): GroupMembership {
   const reassignment = group.reassignment!
-  const superseded = without(holdersOf(group), unionOf(group.voters, voters))
+  const superseded = votersWithout(replicaHoldersOf(group), unionOf(group.voters, voters))
   const id = Math.max(stepId, (reassignment.step?.id ?? 0) + 1)
   return { ...group, reassignment: { ...reassignment, step: { voters, id }, superseded } }
 }

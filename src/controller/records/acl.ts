@@ -2,11 +2,11 @@
 
 import { assert } from '../../base/assert.ts'
 import { bool, field, int8, string } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const accessRule = define({
+export const accessRule = defineRecord({
   id: 13,
-  form: form('AccessRuleRecord', [
+  form: recordFormat('AccessRuleRecord', [
     field('isThere', bool),
     field('resourceType', int8),
     field('resourceName', string),

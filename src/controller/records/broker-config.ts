@@ -2,11 +2,11 @@
 
 import { field, nullable, string } from '../../protocol/schema.ts'
 import { withConfig } from './configs.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const brokerConfig = define({
+export const brokerConfig = defineRecord({
   id: 7,
-  form: form('BrokerConfigRecord', [
+  form: recordFormat('BrokerConfigRecord', [
     /** A node id as text, or '' for all nodes. */
     field('broker', string),
     field('name', string),

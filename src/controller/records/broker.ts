@@ -1,9 +1,9 @@
 // The metadata record that registers a node's identity and addresses.
 
 import { array, field, int32, nullable, string, struct } from '../../protocol/schema.ts'
-import { withRegistered } from '../members/member-records.ts'
+import { membersWithBroker } from '../members/member-records.ts'
 import type { BrokerImage } from '../metadata/metadata-image.ts'
-import { define, type Form, form, nodeId } from './definition.ts'
+import { defineRecord, type RecordFormat, recordFormat, nodeIdType } from './definition.ts'
 
 const listener = struct([
   field('name', string),
@@ -12,10 +12,10 @@ const listener = struct([
   field('securityProtocol', string),
 ])
 
-const image: Form<BrokerImage> = form(
+const image: RecordFormat<BrokerImage> = recordFormat(
   'BrokerRecord',
   [
-    field('nodeId', nodeId),
+    field('nodeId', nodeIdType),
     field('directoryId', string),
     field('rack', nullable(string)),
     field('listeners', array(listener)),
@@ -25,18 +25,18 @@ const image: Form<BrokerImage> = form(
   { read: [0, 1], written: 1 },
 )
 
-const whole: Form<{ readonly broker: BrokerImage }> = {
+const whole: RecordFormat<{ readonly broker: BrokerImage }> = {
   encode: ({ broker }) => image.encode(broker),
   decode: (bytes) => ({ broker: image.decode(bytes) }),
 }
 
-export const broker = define({
+export const broker = defineRecord({
   id: 2,
   form: whole,
   apply: (state, record) => ({
     ...state,
     brokers: state.brokers.with(String(record.broker.nodeId), record.broker),
-    members: withRegistered(state.members, record.broker),
+    members: membersWithBroker(state.members, record.broker),
   }),
   snapshot: { ofCluster: ({ brokers }) => Array.from(brokers.values(), (one) => ({ broker: one })) },
   changes: 'brokersChanged',

@@ -2,11 +2,11 @@
 
 import { assert } from '../../base/assert.ts'
 import { array, field, int64, string } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const bucketLease = define({
+export const bucketLease = defineRecord({
   id: 24,
-  form: form('BucketLeaseRecord', [field('generation', int64), field('ids', array(string))]),
+  form: recordFormat('BucketLeaseRecord', [field('generation', int64), field('ids', array(string))]),
   apply: (state, { generation, ids }) => {
     assert(generation > (state.bucketLease?.generation ?? 0), 'the bucket lease goes back')
     assert(ids.length > 0, 'a bucket lease without an id')

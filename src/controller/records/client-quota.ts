@@ -2,11 +2,11 @@
 
 import { isQuotaEntityType, type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
 import { array, field, float64, nullable, string, struct } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const clientQuota = define({
+export const clientQuota = defineRecord({
   id: 18,
-  form: form('ClientQuotaRecord', [
+  form: recordFormat('ClientQuotaRecord', [
     field('entity', array(struct([field('type', string), field('name', nullable(string))]))),
     field('values', array(struct([field('name', string), field('value', float64)]))),
   ]),
@@ -21,12 +21,12 @@ export const clientQuota = define({
   },
   snapshot: {
     ofCluster: ({ clientQuotas }) =>
-      Array.from(clientQuotas.values(), ({ entity, values }) => inQuotaRecord(entity, values)),
+      Array.from(clientQuotas.values(), ({ entity, values }) => quotaRecordFields(entity, values)),
   },
   changes: 'clientQuotasChanged',
 })
 
-export const inQuotaRecord = (entity: QuotaEntity, values: Iterable<readonly [string, number]>) => ({
+export const quotaRecordFields = (entity: QuotaEntity, values: Iterable<readonly [string, number]>) => ({
   entity: Object.entries(entity).map(([type, name]) => ({ type, name })),
   values: Array.from(values, ([name, value]) => ({ name, value })),
 })

@@ -2,11 +2,11 @@
 
 import { assert } from '../../base/assert.ts'
 import { field, string } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const cluster = define({
+export const cluster = defineRecord({
   id: 1,
-  form: form('ClusterRecord', [field('clusterId', string)]),
+  form: recordFormat('ClusterRecord', [field('clusterId', string)]),
   apply: (state, { clusterId }) => {
     assert(state.clusterId === '', () => `cluster ${state.clusterId} renamed`)
     return { ...state, clusterId }

@@ -2,12 +2,12 @@
 // first user, is the same on all nodes, and never changes.
 
 import { bytes, field } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const decoySeed = define({
+export const decoySeed = defineRecord({
   id: 17,
   isSecret: true,
-  form: form('DecoySeedRecord', [field('seed', bytes)]),
+  form: recordFormat('DecoySeedRecord', [field('seed', bytes)]),
   apply: (state, { seed }) => ({ ...state, decoySeed: seed.slice() }),
   snapshot: { ofCluster: ({ decoySeed: seed }) => (seed === undefined ? [] : [{ seed }]) },
   changes: 'nothing',

@@ -2,20 +2,20 @@
 // notified of. `metadata-records.ts` lists the types. An incomplete definition does not compile.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { LevelRange } from '../../base/format-level.ts'
+import type { FeatureLevelRange } from '../../base/format-level.ts'
 import { decodeVersioned, encodeVersioned, type MessageFormat, versioned } from '../../protocol/message.ts'
-import type { Field, Out, struct, Type } from '../../protocol/schema.ts'
+import type { Field, DecodedValue, struct, Type } from '../../protocol/schema.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 
 export interface RecordDefinition<Fields> {
   /** Identifies the record type in the log. Never changed and never reused. */
   readonly id: number
-  readonly form: Form<Fields>
+  readonly form: RecordFormat<Fields>
   /** The record's content is hidden from users, but its existence is not. */
   readonly isSecret?: true
   /** Returns why this build cannot replay past this record and what to do, or undefined if it can. */
-  readonly problem?: (fields: Fields, known: LevelRange) => string | undefined
+  readonly problem?: (fields: Fields, known: FeatureLevelRange) => string | undefined
   /** Returns the new state, asserting the preconditions that the record's command checked. */
   readonly apply: (state: MetadataState, fields: Fields) => MetadataState
   /** The records of this type that rebuild the state in a snapshot, when applied after the types listed before it. */
@@ -32,30 +32,30 @@ type ChangedPart = keyof {
 }
 
 /** Encodes and decodes a record's fields, prefixed with their version. */
-export interface Form<Fields> {
+export interface RecordFormat<Fields> {
   encode(fields: Fields): Uint8Array
   decode(bytes: Uint8Array): Fields
 }
 
 /** An identity function that infers the definition's field types. */
-export function define<Fields>(definition: RecordDefinition<Fields>): RecordDefinition<Fields> {
+export function defineRecord<Fields>(definition: RecordDefinition<Fields>): RecordDefinition<Fields> {
   return definition
 }
 
-type FieldsOf<F extends readonly Field[]> = Out<ReturnType<typeof struct<F>>>
+type FieldsOf<F extends readonly Field[]> = DecodedValue<ReturnType<typeof struct<F>>>
 
 /**
  * Builds a record codec. `name` appears in errors. `read` is the range of versions that this build reads. `written` stays at an
  * earlier version until the active feature level guarantees that every node reads the latest.
  */
-export function form<const F extends readonly Field[]>(
+export function recordFormat<const F extends readonly Field[]>(
   name: string,
   fields: F,
   {
     read = [0, 0],
     written = 0,
   }: { readonly read?: readonly [min: number, max: number]; readonly written?: number } = {},
-): Form<FieldsOf<F>> {
+): RecordFormat<FieldsOf<F>> {
   // Writers must supply every field, including those that the codec treats as optional.
   const message = versioned({ name, versions: read, flexibleSince: 0, fields }) as unknown as MessageFormat<
     FieldsOf<F>,
@@ -67,4 +67,4 @@ export function form<const F extends readonly Field[]>(
   }
 }
 
-export const nodeId: Type<NodeId> = { kind: 'int32' }
+export const nodeIdType: Type<NodeId> = { kind: 'int32' }

@@ -1,13 +1,13 @@
 // The metadata record that creates a delegation token, changes its expiry, or removes it.
 
 import { array, field, int64, nullable, string, struct } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
 const principal = struct([field('type', string), field('name', string)])
 
-export const delegationToken = define({
+export const delegationToken = defineRecord({
   id: 19,
-  form: form('DelegationTokenRecord', [
+  form: recordFormat('DelegationTokenRecord', [
     field('id', string),
     field(
       'token',

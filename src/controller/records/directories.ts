@@ -2,12 +2,12 @@
 // after the topic was created, because the partitions must keep the directory ids that they were created with (law R7).
 
 import { array, field, int32, string, uuid } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
-import { directoriesOf, inRecords, topicOf, withTopic } from './topics.ts'
+import { defineRecord, recordFormat } from './definition.ts'
+import { directoriesOf, splitPartitionsIntoRecords, topicOf, withTopic } from './topics.ts'
 
-export const directories = define({
+export const directories = defineRecord({
   id: 11,
-  form: form('DirectoriesRecord', [
+  form: recordFormat('DirectoriesRecord', [
     field('topicId', uuid),
     field('first', int32),
     field('directories', array(array(string))),
@@ -27,7 +27,7 @@ export const directories = define({
         return made.every((directory, i) => directory === now[i])
       })
       if (asMade) return []
-      return inRecords(partitions).map(({ first, piece }) => ({
+      return splitPartitionsIntoRecords(partitions).map(({ first, piece }) => ({
         topicId,
         first,
         directories: piece.map(({ directories: made }) => made),

@@ -1,11 +1,11 @@
 // The metadata record that drains a node of its leaderships, or undoes the drain.
 
 import { bool, field } from '../../protocol/schema.ts'
-import { define, form, nodeId } from './definition.ts'
+import { defineRecord, recordFormat, nodeIdType } from './definition.ts'
 
-export const draining = define({
+export const draining = defineRecord({
   id: 10,
-  form: form('DrainingRecord', [field('nodeId', nodeId), field('draining', bool)]),
+  form: recordFormat('DrainingRecord', [field('nodeId', nodeIdType), field('draining', bool)]),
   apply: (state, record) => {
     const nodes = new Set(state.draining)
     if (record.draining) nodes.add(record.nodeId)

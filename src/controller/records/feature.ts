@@ -2,11 +2,11 @@
 
 import { LEVEL_FEATURE } from '../../base/format-level.ts'
 import { field, int16, string } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const feature = define({
+export const feature = defineRecord({
   id: 9,
-  form: form('FeatureRecord', [field('name', string), field('level', int16)]),
+  form: recordFormat('FeatureRecord', [field('name', string), field('level', int16)]),
   apply: (state, { name, level }) => ({ ...state, features: state.features.with(name, level) }),
   snapshot: {
     ofCluster: ({ features }) =>

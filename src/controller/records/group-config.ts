@@ -2,11 +2,15 @@
 
 import { field, nullable, string } from '../../protocol/schema.ts'
 import { withConfig } from './configs.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const groupConfig = define({
+export const groupConfig = defineRecord({
   id: 25,
-  form: form('GroupConfigRecord', [field('groupId', string), field('name', string), field('value', nullable(string))]),
+  form: recordFormat('GroupConfigRecord', [
+    field('groupId', string),
+    field('name', string),
+    field('value', nullable(string)),
+  ]),
   apply: (state, { groupId, name, value }) => {
     const before = state.groupConfigs.get(groupId) ?? new Map<string, string>()
     const configs = withConfig(before, name, value)

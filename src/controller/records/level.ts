@@ -2,16 +2,16 @@
 // its level, so that builds without feature levels reject it. They would accept a feature record and then meet unknown formats.
 
 import { assert } from '../../base/assert.ts'
-import { Level, LEVEL_FEATURE, levelProblem } from '../../base/format-level.ts'
+import { Level, LEVEL_FEATURE, unsupportedLevelProblem } from '../../base/format-level.ts'
 import { field, int16 } from '../../protocol/schema.ts'
 import { levelOf } from '../metadata/metadata-image.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const level = define({
+export const level = defineRecord({
   id: 12,
-  form: form('LevelRecord', [field('level', int16)]),
+  form: recordFormat('LevelRecord', [field('level', int16)]),
   problem: (record, known) =>
-    record.level > known.max ? levelProblem(known, record.level, "the cluster's metadata") : undefined,
+    record.level > known.max ? unsupportedLevelProblem(known, record.level, "the cluster's metadata") : undefined,
   apply: (state, record) => {
     assert(record.level > levelOf(state), () => `level ${record.level} after ${levelOf(state)}`)
     return { ...state, features: state.features.with(LEVEL_FEATURE, record.level) }

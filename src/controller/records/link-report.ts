@@ -1,17 +1,17 @@
 // What a link process could not copy. The record replaces the report with the same source and selection.
 
 import { assert } from '../../base/assert.ts'
-import { LINK_REPORTS_MAX, reportKey } from '../../base/link-report.ts'
+import { LINK_REPORTS_MAX, linkReportKey } from '../../base/link-report.ts'
 import { LINK_REPORT_FIELDS } from '../../protocol/messages/link.ts'
 import { bool, field } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const linkReport = define({
+export const linkReport = defineRecord({
   id: 41,
-  form: form('LinkReportRecord', [...LINK_REPORT_FIELDS, field('isRemoved', bool)]),
+  form: recordFormat('LinkReportRecord', [...LINK_REPORT_FIELDS, field('isRemoved', bool)]),
   apply: (state, { sourceClusterId, selection, reportedAtMs, leaseMs, problems, isRemoved }) => {
     const report = { sourceClusterId, selection, reportedAtMs, leaseMs, problems }
-    const key = reportKey(report)
+    const key = linkReportKey(report)
     const linkReports = isRemoved ? state.linkReports.without(key) : state.linkReports.with(key, report)
     assert(linkReports.size <= LINK_REPORTS_MAX, 'too many link reports')
     return { ...state, linkReports }

@@ -1,12 +1,12 @@
 // The metadata record that adds partitions to a topic.
 
 import { array, field, uuid } from '../../protocol/schema.ts'
-import { define, form, nodeId } from './definition.ts'
-import { inRecords, newPartitions, PARTITIONS_PER_RECORD_MAX, topicOf, withTopic } from './topics.ts'
+import { defineRecord, recordFormat, nodeIdType } from './definition.ts'
+import { splitPartitionsIntoRecords, newPartitions, PARTITIONS_PER_RECORD_MAX, topicOf, withTopic } from './topics.ts'
 
-export const partitions = define({
+export const partitions = defineRecord({
   id: 4,
-  form: form('PartitionsRecord', [field('topicId', uuid), field('assignments', array(array(nodeId)))]),
+  form: recordFormat('PartitionsRecord', [field('topicId', uuid), field('assignments', array(array(nodeIdType)))]),
   apply: (state, { topicId, assignments }) => {
     const topic = topicOf(state, topicId)
     const added = newPartitions(state, assignments, topic.partitions.length)
@@ -16,7 +16,7 @@ export const partitions = define({
   },
   snapshot: {
     ofTopic: ({ id: topicId, partitions: all }) =>
-      inRecords(all.slice(PARTITIONS_PER_RECORD_MAX)).map(({ piece }) => ({
+      splitPartitionsIntoRecords(all.slice(PARTITIONS_PER_RECORD_MAX)).map(({ piece }) => ({
         topicId,
         assignments: piece.map(({ replicas }) => replicas),
       })),

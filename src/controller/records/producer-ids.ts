@@ -2,11 +2,11 @@
 
 import { assert } from '../../base/assert.ts'
 import { field, int64 } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const producerIds = define({
+export const producerIds = defineRecord({
   id: 8,
-  form: form('ProducerIdsRecord', [field('next', int64)]),
+  form: recordFormat('ProducerIdsRecord', [field('next', int64)]),
   apply: (state, { next }) => {
     assert(next > state.nextProducerId, () => `producer ids from ${next} given again`)
     return { ...state, nextProducerId: next }

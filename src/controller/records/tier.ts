@@ -3,11 +3,11 @@
 import { asLeaderEpoch, asLogId, asOffset, type LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { field, int32, int64, nullable, string, struct, uuid } from '../../protocol/schema.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const tier = define({
+export const tier = defineRecord({
   id: 20,
-  form: form('TierRecord', [
+  form: recordFormat('TierRecord', [
     field('topicId', uuid),
     field('partition', int32),
     /** The active manifest. Without `tier`, the last active one, or null if the log can never be tiered again. */
@@ -49,14 +49,14 @@ export const tier = define({
   },
   snapshot: {
     ofCluster: ({ tiers, formerManifests }) => [
-      ...Array.from(tiers, ([log, state]) => inTierRecord(log, state.manifest, state)),
-      ...Array.from(formerManifests, ([log, manifest]) => inTierRecord(log, manifest, null)),
+      ...Array.from(tiers, ([log, state]) => tierRecordFields(log, state.manifest, state)),
+      ...Array.from(formerManifests, ([log, manifest]) => tierRecordFields(log, manifest, null)),
     ],
   },
   changes: 'nothing',
 })
 
-export function inTierRecord(log: LogId, manifest: string | null, state: TierState | null) {
+export function tierRecordFields(log: LogId, manifest: string | null, state: TierState | null) {
   const { topicId, partition } = partitionOfLog(log)
   if (state === null) return { topicId, partition, manifest, tier: null }
   const { epoch, start, end, segments, bytes, endedAt = -1 } = state

@@ -2,12 +2,16 @@
 
 import { field, nullable, string, uuid } from '../../protocol/schema.ts'
 import { withConfig } from './configs.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 import { topicOf, withTopic } from './topics.ts'
 
-export const topicConfig = define({
+export const topicConfig = defineRecord({
   id: 6,
-  form: form('TopicConfigRecord', [field('topicId', uuid), field('name', string), field('value', nullable(string))]),
+  form: recordFormat('TopicConfigRecord', [
+    field('topicId', uuid),
+    field('name', string),
+    field('value', nullable(string)),
+  ]),
   apply: (state, { topicId, name, value }) => {
     const topic = topicOf(state, topicId)
     return withTopic(state, { ...topic, configs: withConfig(topic.configs, name, value) })

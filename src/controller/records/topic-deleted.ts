@@ -3,12 +3,12 @@
 import { asLogId } from '../../base/brand.ts'
 import { field, uuid } from '../../protocol/schema.ts'
 import { hasCollisionCharacters, unifyCollisionCharacters } from '../topic-names.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 import { topicOf } from './topics.ts'
 
-export const topicDeleted = define({
+export const topicDeleted = defineRecord({
   id: 5,
-  form: form('TopicDeletedRecord', [field('topicId', uuid)]),
+  form: recordFormat('TopicDeletedRecord', [field('topicId', uuid)]),
   apply: (state, { topicId }) => {
     const { id, name, partitions } = topicOf(state, topicId)
     const logIds = partitions.map(({ index }) => asLogId(`${id}-${index}`))

@@ -3,12 +3,12 @@
 import { assert } from '../../base/assert.ts'
 import { LinkPhase, type TopicLink } from '../../base/topic-link.ts'
 import { TOPIC_LINK_FIELDS } from '../../protocol/messages/link.ts'
-import { define, form } from './definition.ts'
-import { inRecords, topicOf } from './topics.ts'
+import { defineRecord, recordFormat } from './definition.ts'
+import { splitPartitionsIntoRecords, topicOf } from './topics.ts'
 
-export const topicLink = define({
+export const topicLink = defineRecord({
   id: 40,
-  form: form('TopicLinkRecord', TOPIC_LINK_FIELDS),
+  form: recordFormat('TopicLinkRecord', TOPIC_LINK_FIELDS),
   apply: (state, record) => {
     const { id } = topicOf(state, record.topicId)
     const partitions = new Map(state.links.get(id)?.partitions)
@@ -34,7 +34,7 @@ export const topicLink = define({
     ofTopic: ({ id: topicId }, { links }) => {
       const link = links.get(topicId)
       if (link === undefined) return []
-      return inLinkRecords([...link.partitions.values()]).map((partitions) => ({ ...link, topicId, partitions }))
+      return splitIntoLinkRecords([...link.partitions.values()]).map((partitions) => ({ ...link, topicId, partitions }))
     },
   },
   changes: 'nothing',
@@ -54,6 +54,6 @@ function assertSuccessor(before: TopicLink | undefined, after: TopicLink): void 
 }
 
 /** Splits the partitions into one list per record. Always returns at least one list. */
-export function inLinkRecords<T>(partitions: readonly T[]): (readonly T[])[] {
-  return partitions.length === 0 ? [[]] : inRecords(partitions).map(({ piece }) => piece)
+export function splitIntoLinkRecords<T>(partitions: readonly T[]): (readonly T[])[] {
+  return partitions.length === 0 ? [[]] : splitPartitionsIntoRecords(partitions).map(({ piece }) => piece)
 }

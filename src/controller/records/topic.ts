@@ -3,17 +3,17 @@
 import { assert } from '../../base/assert.ts'
 import { array, bool, field, string, uuid } from '../../protocol/schema.ts'
 import { hasCollisionCharacters, unifyCollisionCharacters } from '../topic-names.ts'
-import { define, form, nodeId } from './definition.ts'
+import { defineRecord, recordFormat, nodeIdType } from './definition.ts'
 import { newPartitions, PARTITIONS_PER_RECORD_MAX, withTopic } from './topics.ts'
 
-export const topic = define({
+export const topic = defineRecord({
   id: 3,
-  form: form('TopicRecord', [
+  form: recordFormat('TopicRecord', [
     field('id', uuid),
     field('name', string),
     field('isInternal', bool),
     /** Nodes by partition, the preferred leader first. */
-    field('assignments', array(array(nodeId))),
+    field('assignments', array(array(nodeIdType))),
   ]),
   apply: (state, { id, name, isInternal, assignments }) => {
     assert(!state.topics.has(name) && !state.topicsById.has(id), () => `topic ${name} is there`)

@@ -8,7 +8,9 @@ import type { MetadataState } from '../metadata/metadata-state.ts'
 /** The codec limits the length of arrays, so a topic with more partitions needs several records. */
 export const PARTITIONS_PER_RECORD_MAX = 10_000
 
-export function inRecords<T>(all: readonly T[]): { readonly first: number; readonly piece: readonly T[] }[] {
+export function splitPartitionsIntoRecords<T>(
+  all: readonly T[],
+): { readonly first: number; readonly piece: readonly T[] }[] {
   return Array.from({ length: Math.ceil(all.length / PARTITIONS_PER_RECORD_MAX) }, (_, i) => {
     const first = i * PARTITIONS_PER_RECORD_MAX
     return { first, piece: all.slice(first, first + PARTITIONS_PER_RECORD_MAX) }

@@ -8,12 +8,12 @@ import {
 } from '../../security/sasl/scram-credential.ts'
 import { array, bytes, field, int32, int8, string, struct } from '../../protocol/schema.ts'
 import type { UserImage } from '../metadata/metadata-image.ts'
-import { define, form } from './definition.ts'
+import { defineRecord, recordFormat } from './definition.ts'
 
-export const user = define({
+export const user = defineRecord({
   id: 16,
   isSecret: true,
-  form: form('UserRecord', [
+  form: recordFormat('UserRecord', [
     field('name', string),
     field(
       'credentials',
@@ -46,12 +46,12 @@ export const user = define({
   },
   snapshot: {
     ofCluster: ({ users }) =>
-      Array.from(users, ([name, credentials]) => ({ name, credentials: inRecord(credentials) })),
+      Array.from(users, ([name, credentials]) => ({ name, credentials: credentialRecordFields(credentials) })),
   },
   changes: 'usersChanged',
 })
 
-export const inRecord = (credentials: UserImage) =>
+export const credentialRecordFields = (credentials: UserImage) =>
   Array.from(credentials, ([mechanism, credential]) => ({
     mechanism: SCRAM_MECHANISMS[mechanism].number as number,
     ...credential,

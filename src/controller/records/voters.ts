@@ -2,16 +2,16 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { array, field, int32, int64, type Out, string, struct, uuid } from '../../protocol/schema.ts'
+import { array, field, int32, int64, type DecodedValue, string, struct, uuid } from '../../protocol/schema.ts'
 import { logIdOf, type PartitionImage } from '../metadata/metadata-image.ts'
-import { type GroupMembership, holdersOf, nodeIdsOf, targetOf, unionOf } from '../reassignment/membership.ts'
-import { define, type Form, form, nodeId } from './definition.ts'
+import { type GroupMembership, replicaHoldersOf, nodeIdsOf, targetOf, unionOf } from '../reassignment/membership.ts'
+import { defineRecord, type RecordFormat, recordFormat, nodeIdType } from './definition.ts'
 import { topicOf, withTopic } from './topics.ts'
 
 /** Keeps a record below the codec's limit of array elements, also with 64 voters in each set. */
 const GROUPS_PER_RECORD_MAX = 1000
 
-const voterSet = array(struct([field('nodeId', nodeId), field('directoryId', string)]))
+const voterSet = array(struct([field('nodeId', nodeIdType), field('directoryId', string)]))
 
 const stored = struct([
   field('initial', voterSet),
@@ -29,7 +29,7 @@ const stored = struct([
   field('startedMs', int64),
 ])
 
-function toStored(group: GroupMembership): Out<typeof stored> {
+function toStored(group: GroupMembership): DecodedValue<typeof stored> {
   const { initial, voters, epoch, startOffset, reassignment } = group
   const { target = [], original = [], step, superseded = [], startedMs = 0 } = reassignment ?? {}
   return {
@@ -46,7 +46,7 @@ function toStored(group: GroupMembership): Out<typeof stored> {
   }
 }
 
-function fromStored(fields: Out<typeof stored>): GroupMembership {
+function fromStored(fields: DecodedValue<typeof stored>): GroupMembership {
   const { initial, voters, epoch, target, original, superseded, startedMs } = fields
   const step = fields.step.length === 0 ? undefined : { voters: fields.step, id: fields.stepId }
   return {
@@ -63,12 +63,12 @@ export interface PartitionVoters {
   readonly partitions: readonly { readonly index: number; readonly membership: GroupMembership }[]
 }
 
-const partitionsForm = form('PartitionVotersRecord', [
+const partitionsForm = recordFormat('PartitionVotersRecord', [
   field('topicId', uuid),
   field('partitions', array(struct([field('index', int32), field('membership', stored)]))),
 ])
 
-export const partitionVoters = define<PartitionVoters>({
+export const partitionVoters = defineRecord<PartitionVoters>({
   id: 26,
   form: {
     encode: ({ topicId, partitions }) =>
@@ -112,19 +112,19 @@ export const partitionVoters = define<PartitionVoters>({
 
 function partitionWith(index: number, membership: GroupMembership): PartitionImage {
   assert(membership.voters.length > 0, 'a group without voters')
-  const shown = unionOf(targetOf(membership), holdersOf(membership))
+  const shown = unionOf(targetOf(membership), replicaHoldersOf(membership))
   const directories = shown.map(({ directoryId }) => directoryId)
   return { index, replicas: nodeIdsOf(shown), directories, membership }
 }
 
-const metadataForm = form('MetadataVotersRecord', [field('membership', stored)])
-const metadataGroupForm: Form<{ readonly membership: GroupMembership }> = {
+const metadataForm = recordFormat('MetadataVotersRecord', [field('membership', stored)])
+const metadataGroupForm: RecordFormat<{ readonly membership: GroupMembership }> = {
   encode: ({ membership }) => metadataForm.encode({ membership: toStored(membership) }),
   decode: (bytes) => ({ membership: fromStored(metadataForm.decode(bytes).membership) }),
 }
 
 /** Sets no change flag. Listeners detect it by comparing `metadataGroup` in the two images. */
-export const metadataVoters = define({
+export const metadataVoters = defineRecord({
   id: 27,
   form: metadataGroupForm,
   apply: (state, { membership }) => ({ ...state, metadataGroup: membership }),

@@ -1,7 +1,7 @@
 // Test support: a real controller on an in-memory log that the test drives.
 
 import { asNodeId } from '../../base/brand.ts'
-import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
+import { KNOWN_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Controller } from '../controller.ts'
 import { METADATA_LOG_ID } from '../metadata/metadata-image.ts'
@@ -19,7 +19,7 @@ export async function openController(
     readonly log?: ReplicatedLogDouble
     readonly time?: FakeClock
     readonly staticConfigs?: Readonly<Record<string, string>>
-    readonly levels?: LevelRange
+    readonly levels?: FeatureLevelRange
   } = {},
 ): Promise<ControllerRig> {
   const time = options.time ?? new FakeClock()
@@ -27,7 +27,7 @@ export async function openController(
   const opening = Controller.open({
     log,
     nodeId: asNodeId(1),
-    env: { ...portsOf(time), log: new FakeLogger() },
+    env: { ...fakeEnvOf(time), log: new FakeLogger() },
     staticConfigs: new Map(Object.entries(options.staticConfigs ?? {})),
     levels: options.levels ?? KNOWN_LEVELS,
   })
@@ -49,7 +49,7 @@ export async function openController(
 }
 
 /** The fake clock's clock, timers and host, plus a deterministic random number generator. */
-export function portsOf(time: FakeClock) {
+export function fakeEnvOf(time: FakeClock) {
   let state = 1
   const next = (): number => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0

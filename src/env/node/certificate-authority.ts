@@ -48,7 +48,7 @@ const SIGNS_HANDSHAKES = Buffer.of(7, 0x80)
 
 const DAY_MS = 86_400_000
 /** Certificates are backdated by this much to allow for clock skew. */
-const BEFORE_MS = DAY_MS
+const BACKDATE_MS = DAY_MS
 
 /** A certificate and its key, each in PEM. */
 export interface Issued {
@@ -152,7 +152,7 @@ function certified(owner: Party, days: number, signer: Party, extensions: readon
     der(INTEGER, [Buffer.concat([Buffer.of(0x40), randomBytes(15)])]),
     ECDSA_WITH_SHA256,
     nameOf(signer.name),
-    der(SEQUENCE, [timeOf(nowMs - BEFORE_MS), timeOf(nowMs + days * DAY_MS)]),
+    der(SEQUENCE, [timeOf(nowMs - BACKDATE_MS), timeOf(nowMs + days * DAY_MS)]),
     nameOf(owner.name),
     owner.key.export({ type: 'spki', format: 'der' }),
     der(EXTENSIONS, [

@@ -1,6 +1,6 @@
 // Local time zone helpers. They use only the parts of `Date` that depend on their argument and the time zone, never the current time.
 
-import type { WritersClock } from '../../base/point-in-time.ts'
+import type { UserClock } from '../../base/point-in-time.ts'
 
 /** The local time zone's offset from UTC at `atMs`, positive east of Greenwich. */
 export function localOffsetMs(atMs: number): number {
@@ -8,7 +8,7 @@ export function localOffsetMs(atMs: number): number {
 }
 
 /** A clock without a current time, for parsing times in files, which are read later than they were written. */
-export const localClock: WritersClock = { nowMs: undefined, offsetMs: localOffsetMs }
+export const localClock: UserClock = { nowMs: undefined, offsetMs: localOffsetMs }
 
 /** Formats a local time as `2026-01-31 12:00:00 +01:00`, with milliseconds if they are not zero. */
 export function formatLocalTime(timeMs: number): string {

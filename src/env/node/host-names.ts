@@ -37,7 +37,7 @@ export class HostNames {
   readonly #lookUp: LookUp
   readonly #runningMax: number
   /** The callers waiting for each name's pending lookup. */
-  readonly #asked = new Map<string, Set<Waiting>>()
+  readonly #waitersByHost = new Map<string, Set<Waiting>>()
   /** The names waiting for a free lookup slot, in order. */
   readonly #queue: string[] = []
   #running = 0
@@ -51,10 +51,10 @@ export class HostNames {
   destination({ host, port }: NetAddress, timeoutMs: number): Promise<Destination> {
     if (isIP(host) > 0) return Promise.resolve({ host, port })
     return new Promise((resolve, reject) => {
-      this.#ask(host, timeoutMs, {
+      this.#resolve(host, timeoutMs, {
         take: (found) => {
           const attemptMs = Math.min(ATTEMPT_MS_MAX, Math.ceil(timeoutMs / found.length))
-          const lookup = telling(found)
+          const lookup = fixedLookup(found)
           resolve({ host, port, lookup, autoSelectFamilyAttemptTimeout: attemptMs })
         },
         fail: (error) => reject(toNetError(error, `connect to ${hostPort({ host, port })}`)),
@@ -65,15 +65,15 @@ export class HostNames {
   /** A `lookup` function for sockets that other code creates. */
   lookupWithin(timeoutMs: number): LookupFunction {
     return (host, options, done) =>
-      this.#ask(host, timeoutMs, {
-        take: (found) => telling(found)(host, options, done),
+      this.#resolve(host, timeoutMs, {
+        take: (found) => fixedLookup(found)(host, options, done),
         fail: (error) => done(error, []),
       })
   }
 
   /** Passes all of the host's addresses (at least one) to `take`, in the order in which to try them. */
-  #ask(host: string, timeoutMs: number, { take, fail }: Waiting): void {
-    const waiting = this.#asked.get(host) ?? new Set()
+  #resolve(host: string, timeoutMs: number, { take, fail }: Waiting): void {
+    const waiting = this.#waitersByHost.get(host) ?? new Set()
     const ending = <T>(then: (value: T) => void) => {
       return (value: T): void => {
         clearTimeout(timeout)
@@ -87,8 +87,8 @@ export class HostNames {
       one.fail(new NetError('EAI_AGAIN', `no DNS server responded within ${timeoutMs} ms`))
     }, timeoutMs).unref()
     waiting.add(one)
-    if (this.#asked.has(host)) return
-    this.#asked.set(host, waiting)
+    if (this.#waitersByHost.has(host)) return
+    this.#waitersByHost.set(host, waiting)
     this.#queue.push(host)
     this.#beginNext()
   }
@@ -98,7 +98,7 @@ export class HostNames {
       const host = this.#queue.shift()
       if (host === undefined) return
       // All callers may have timed out by now.
-      if (this.#asked.get(host)?.size === 0) this.#asked.delete(host)
+      if (this.#waitersByHost.get(host)?.size === 0) this.#waitersByHost.delete(host)
       else this.#begin(host)
     }
   }
@@ -108,8 +108,8 @@ export class HostNames {
     // Like Node's sockets, request only the address families that this machine has configured.
     this.#lookUp(host, { all: true, hints: dns.ADDRCONFIG }, (error, found) => {
       this.#running -= 1
-      const waiting = this.#asked.get(host) ?? []
-      this.#asked.delete(host)
+      const waiting = this.#waitersByHost.get(host) ?? []
+      this.#waitersByHost.delete(host)
       for (const one of waiting) {
         if (error !== null) one.fail(toNameError(error))
         else if (found.length === 0) one.fail(new NetError('ENOTFOUND', UNKNOWN))
@@ -128,7 +128,7 @@ function toNameError({ code = 'OTHER', message }: NodeJS.ErrnoException): NetErr
 }
 
 /** Wraps known addresses as a `lookup` function for Node's sockets. */
-function telling(found: readonly dns.LookupAddress[]): LookupFunction {
+function fixedLookup(found: readonly dns.LookupAddress[]): LookupFunction {
   return (_host, { all }, done) => {
     const [first] = found
     if (all === true) done(null, [...found])

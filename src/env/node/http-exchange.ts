@@ -31,7 +31,7 @@ export interface Exchange {
 }
 
 /** How long to wait for `100 Continue` before sending a large body anyway. */
-const ASKED_MS_MAX = 1000
+const CONTINUE_TIMEOUT_MS = 1000
 
 /** Fails with `NetError`, or with the error that the request body's iterator throws. */
 export function exchange(options: Exchange): Promise<OutgoingAnswer> {
@@ -44,7 +44,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
       reject(error)
     }
     const broken = (error: Error): void => fail(toNetError(error, 'no response'))
-    const patience = new Patience({ timeoutMs, timesPauses }, () =>
+    const patience = new RequestTimer({ timeoutMs, timesPauses }, () =>
       fail(new NetError('ETIMEDOUT', `no response in ${timeoutMs} ms`)),
     )
     // An idle timeout starts once the request has a socket. Before that it waits for other requests, which have their own timeouts.
@@ -86,7 +86,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
 type PatienceOptions = Required<Pick<OutgoingRequest, 'timeoutMs' | 'timesPauses'>>
 
 /** The timer of one request: a total timeout, or an idle timeout with `timesPauses`. */
-class Patience {
+class RequestTimer {
   readonly #options: PatienceOptions
   readonly #onLate: () => void
   #timer: NodeJS.Timeout | undefined
@@ -139,13 +139,13 @@ function begin(exchange: Exchange): ClientRequest {
   }
 }
 
-async function sendPieces(sent: ClientRequest, body: OutgoingBody, patience: Patience): Promise<void> {
+async function sendPieces(sent: ClientRequest, body: OutgoingBody, patience: RequestTimer): Promise<void> {
   let isOver = false
   sent.once('response', () => (isOver = true))
   sent.once('close', () => (isOver = true))
   if (sent.hasHeader('expect')) {
     sent.flushHeaders()
-    await firstOf(sent, ['continue', 'response', 'close'], ASKED_MS_MAX)
+    await firstOf(sent, ['continue', 'response', 'close'], CONTINUE_TIMEOUT_MS)
   }
   if (isOver) return
   for await (const piece of body.pieces()) {

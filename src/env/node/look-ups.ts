@@ -5,20 +5,20 @@
 import { readFileSync } from 'node:fs'
 
 /** Resolver options (resolv.conf(5)). On most networks they allow as much total time as the default of twice five seconds. */
-const ASKS = 'timeout:1 attempts:5'
+const RESOLVER_OPTIONS = 'timeout:1 attempts:5'
 const RESOLVER_FILE = '/etc/resolv.conf'
-const SAYS_HOW_OFTEN = /^options\b.*\b(timeout|attempts):/m
+const RETRY_OPTIONS_PATTERN = /^options\b.*\b(timeout|attempts):/m
 
 /** Must be called before the first lookup. Existing resolver settings take precedence. */
 export function prepareLookUps(environment: NodeJS.ProcessEnv = process.env, resolverFile = RESOLVER_FILE): void {
-  if (environment['RES_OPTIONS'] === undefined && !saysHowOften(resolverFile)) {
-    environment['RES_OPTIONS'] = ASKS
+  if (environment['RES_OPTIONS'] === undefined && !configuresRetries(resolverFile)) {
+    environment['RES_OPTIONS'] = RESOLVER_OPTIONS
   }
 }
 
-function saysHowOften(path: string): boolean {
+function configuresRetries(path: string): boolean {
   try {
-    return SAYS_HOW_OFTEN.test(readFileSync(path, 'utf8'))
+    return RETRY_OPTIONS_PATTERN.test(readFileSync(path, 'utf8'))
   } catch {
     // Without this file, the C library uses its defaults.
     return false

@@ -91,7 +91,7 @@ export class NodeConnection implements Connection {
     const chunks = withSmallJoined(this.#takeChunks())
     const last = chunks.pop()
     if (last === undefined || this.#socket.destroyed) return
-    const onWritten = this.#awaiting.length === 0 ? this.#onWritten : this.#thenTell(this.#awaiting)
+    const onWritten = this.#awaiting.length === 0 ? this.#onWritten : this.#writeCallbackFor(this.#awaiting)
     if (chunks.length === 0) return void this.#socket.write(last, onWritten)
     this.#socket.cork()
     for (const chunk of chunks) this.#socket.write(chunk)
@@ -100,7 +100,7 @@ export class NodeConnection implements Connection {
   }
 
   /** Returns a write callback that notifies `awaiting`. Chunks are written in order, so the last chunk's callback covers all. */
-  #thenTell(awaiting: readonly (() => void)[]): (error?: Error | null) => void {
+  #writeCallbackFor(awaiting: readonly (() => void)[]): (error?: Error | null) => void {
     this.#awaiting = []
     return (error) => {
       if (error === null || error === undefined) for (const onTaken of awaiting) onTaken()

@@ -27,11 +27,11 @@ const LIMITS = {
   maxHeaderSize: 128 * 1024,
 } as const
 /** The number of overflow connections beyond HTTP_CONNECTIONS_MAX. Further ones are closed immediately. */
-const CROWDED_CONNECTIONS_MAX = 32
+const OVERFLOW_CONNECTIONS_MAX = 32
 /** The idle timeout of overflow connections. It is short so that they are freed quickly. */
-const CROWDED_STILL_MS_MAX = 2_000
+const OVERFLOW_IDLE_TIMEOUT_MS = 2_000
 /** The idle timeout of other connections, which catches clients that have stopped reading. */
-const STILL_MS_MAX = 60_000
+const IDLE_TIMEOUT_MS = 60_000
 
 export class NodeHttp implements Http {
   async listen(
@@ -46,11 +46,11 @@ export class NodeHttp implements Http {
       const crowded = crowd.has(otherSideOf(request.socket))
       void serve(request, response, { answer, crowded, bodies }).finally(() => bodies.release(request))
     })
-    server.setTimeout(STILL_MS_MAX)
+    server.setTimeout(IDLE_TIMEOUT_MS)
     const crowd = boundConnections(server)
     // Loaded lazily, because few nodes use TLS.
     const speakBoth = tls && (await import('./node-https.ts')).speakBoth
-    const onHttp = (socket: Socket): void => hurry(socket, crowd)
+    const onHttp = (socket: Socket): void => shortenIdleTimeout(socket, crowd)
     const both = tls && speakBoth?.(server, address, { tls, onHttp })
     return new Promise((resolve, reject) => {
       server.on('error', (error) => {
@@ -74,7 +74,7 @@ export class NodeHttp implements Http {
 /** Limits the server's connections. Returns the live set of overflow connections, keyed by `otherSideOf`. */
 function boundConnections(server: Server): ReadonlySet<string> {
   const crowd = new Set<string>()
-  server.maxConnections = HTTP_CONNECTIONS_MAX + CROWDED_CONNECTIONS_MAX
+  server.maxConnections = HTTP_CONNECTIONS_MAX + OVERFLOW_CONNECTIONS_MAX
   let open = 0
   server.on('connection', (socket) => {
     const key = otherSideOf(socket)
@@ -85,13 +85,13 @@ function boundConnections(server: Server): ReadonlySet<string> {
     })
     if (open <= HTTP_CONNECTIONS_MAX) return
     crowd.add(key)
-    hurry(socket, crowd)
+    shortenIdleTimeout(socket, crowd)
   })
   return crowd
 }
 
-function hurry(socket: Socket, crowd: ReadonlySet<string>): void {
-  if (crowd.has(otherSideOf(socket))) socket.setTimeout(CROWDED_STILL_MS_MAX)
+function shortenIdleTimeout(socket: Socket, crowd: ReadonlySet<string>): void {
+  if (crowd.has(otherSideOf(socket))) socket.setTimeout(OVERFLOW_IDLE_TIMEOUT_MS)
 }
 
 async function serve(

@@ -13,7 +13,7 @@ const CONNECTIONS_MAX = 32
 /** Idle connections are closed before servers close them a few seconds later, because a request sent at that moment would fail. */
 const IDLE_MS = 10_000
 /** Options for pooling agents. Their idle connections do not keep the process alive. */
-const KEEPING = { keepAlive: true, maxSockets: CONNECTIONS_MAX, timeout: IDLE_MS }
+const POOL_OPTIONS = { keepAlive: true, maxSockets: CONNECTIONS_MAX, timeout: IDLE_MS }
 
 type Route = Pick<Exchange, 'tls' | 'host' | 'port' | 'path' | 'headers' | 'agent'>
 
@@ -57,7 +57,7 @@ export class NodeOutgoingHttp implements OutgoingHttp {
     const isTls = to.protocol === 'https:'
     const agentOf = (kind: 'http' | 'https'): Agent | undefined =>
       keepsConnection === true
-        ? this.#kept(kind, () => new (process.getBuiltinModule(`node:${kind}`).Agent)(KEEPING))
+        ? this.#kept(kind, () => new (process.getBuiltinModule(`node:${kind}`).Agent)(POOL_OPTIONS))
         : undefined
     const direct = {
       tls: isTls ? { ...(authorities && { authorities }) } : undefined,
@@ -71,7 +71,7 @@ export class NodeOutgoingHttp implements OutgoingHttp {
     if (isTls) {
       const agent =
         keepsConnection === true
-          ? this.#kept('tunnel', () => tunnelAgent(proxy, this.#names, KEEPING))
+          ? this.#kept('tunnel', () => tunnelAgent(proxy, this.#names, POOL_OPTIONS))
           : tunnelAgent(proxy, this.#names, {})
       return { ...direct, agent }
     }

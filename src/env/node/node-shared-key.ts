@@ -44,7 +44,7 @@ export function listenWithKey(
     pskCallback: (_, name) => (name === KEY_NAME ? psk : null),
   })
   const server = net.createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (socket) =>
-    takeBeginning(socket, handshakeMs, (beginning) => {
+    peekFirstChunk(socket, handshakeMs, (beginning) => {
       if (beginsTls(beginning)) return void encrypting.emit('connection', socket)
       through(socket)
       onConnection(new NodeConnection(socket))
@@ -67,7 +67,7 @@ export function listenWithKey(
 }
 
 /** Peeks at the socket's first chunk and leaves it in the stream. */
-function takeBeginning(socket: net.Socket, withinMs: number, then: (beginning: Uint8Array) => void): void {
+function peekFirstChunk(socket: net.Socket, withinMs: number, then: (beginning: Uint8Array) => void): void {
   // After an error the socket closes itself, and its owner is notified of the close.
   socket.on('error', () => {})
   const giveUp = (): void => void socket.destroy()

@@ -15,13 +15,13 @@ export const REPEAT_MS = 300
  * Whether SIGHUP should stop this process, which it should not if the output is redirected, as with `nohup`. An inherited SIG_IGN
  * can't be detected, because Node resets all signals to their defaults at startup.
  */
-function isOfTerminal(): boolean {
+function isAttachedToTerminal(): boolean {
   return isatty(1) || isatty(2)
 }
 
 /** Ignores SIGHUP under `nohup`, for commands that do not handle signals themselves. */
 export function outliveTerminal(): void {
-  if (!isOfTerminal()) process.on('SIGHUP', () => undefined)
+  if (!isAttachedToTerminal()) process.on('SIGHUP', () => undefined)
 }
 
 /**
@@ -40,7 +40,7 @@ export function endAsOthers(isFirstProcess = process.pid === 1): void {
 /** Calls `listener` on each of the signals instead of exiting. Returns a function that removes the handlers. */
 export function onSignal(signals: readonly StopSignal[], listener: (signal: StopSignal) => void): () => void {
   const handlers = signals
-    .filter((signal) => signal !== 'SIGHUP' || isOfTerminal())
+    .filter((signal) => signal !== 'SIGHUP' || isAttachedToTerminal())
     .map((signal) => ({ signal, handler: () => listener(signal) }))
   for (const { signal, handler } of handlers) process.on(signal, handler)
   return () => {

@@ -55,7 +55,7 @@ export class SimConnection implements Connection {
   #delivering = false
   #paused = false
   /** If true, incoming bytes are acknowledged but dropped. */
-  #deaf = false
+  #discardsInput = false
   #closed = false
   #error: NetError | undefined
 
@@ -124,14 +124,14 @@ export class SimConnection implements Connection {
   close(): void {
     if (!this.process.alive || this.#ending || this.#closed) return
     this.#ending = true
-    this.#deaf = true
+    this.#discardsInput = true
     this.#pumpSoon()
     this.#deliverSoon()
   }
 
   destroy(): void {
     if (!this.process.alive || this.#closed) return
-    this.#deaf = true
+    this.#discardsInput = true
     this.#dropQueue()
     // A kernel sends a FIN, or a reset if bytes were left unread. Either can happen at any time, so pick randomly.
     this.#send(this.#network.chance.chance(0.5) ? { kind: 'end' } : { kind: 'reset' })
@@ -311,13 +311,13 @@ export class SimConnection implements Connection {
   }
 
   #deliver(): void {
-    if (this.process.held || (this.#handlers === undefined && !this.#deaf)) return
-    while (this.#arrived.length > 0 && !this.#closed && (this.#deaf || !this.#paused)) {
+    if (this.process.held || (this.#handlers === undefined && !this.#discardsInput)) return
+    while (this.#arrived.length > 0 && !this.#closed && (this.#discardsInput || !this.#paused)) {
       const segment = this.#arrived.shift()
       if (segment?.kind === 'data') {
         const { byteLength } = segment.bytes
         this.#toPeer((peer) => peer.#acknowledge(byteLength))
-        if (!this.#deaf) this.#handlers?.onData(this.#placed(segment.bytes))
+        if (!this.#discardsInput) this.#handlers?.onData(this.#placed(segment.bytes))
       } else if (this.#endSent) {
         this.#finish()
       } else {
@@ -336,7 +336,7 @@ export class SimConnection implements Connection {
 
   /** Reports the peer's close immediately. Queued bytes are still sent, and then this side closes too. */
   #peerEnded(): void {
-    this.#deaf = true
+    this.#discardsInput = true
     this.#ending = true
     this.#pumpSoon()
     const handlers = this.#handlers

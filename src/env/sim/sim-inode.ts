@@ -96,7 +96,7 @@ export class SimInode {
     if (write?.kind !== 'write') return
     this.#applyWhole(write)
     for (const earlier of this.#pending) {
-      if (earlier.kind === 'write' && earlier.id < id) lay(write, earlier)
+      if (earlier.kind === 'write' && earlier.id < id) overlaySectors(write, earlier)
     }
     this.#pending = this.#pending.filter((change) => change !== write)
   }
@@ -170,7 +170,7 @@ export class SimInode {
 }
 
 /** Copies the overlapping sectors of `write` into an `earlier` write, so that old data does not reappear when that one becomes durable. */
-function lay(write: PendingWrite, earlier: PendingWrite): void {
+function overlaySectors(write: PendingWrite, earlier: PendingWrite): void {
   const from = Math.max(write.start, earlier.start)
   const to = Math.min(write.start + write.image.length, earlier.start + earlier.image.length)
   if (from >= to) return

@@ -1,7 +1,7 @@
 // The simulated network: named hosts, listeners, connection setup and link faults. The byte streams are in `sim-connection.ts`.
 
 import { assert } from '../../base/assert.ts'
-import { isAddress } from '../../base/hosts.ts'
+import { isIpAddress } from '../../base/hosts.ts'
 import {
   NetError,
   type Connection,
@@ -60,7 +60,7 @@ export class SimNetwork {
   readonly chance: Prng
   readonly #hosts = new Map<string, NetHost>()
   /** The DNS records, from name to address. An address may be stale. */
-  readonly #told = new Map<string, string>()
+  readonly #dnsRecords = new Map<string, string>()
   /** Addresses that hosts have given up and that others may get. */
   readonly #freeAddresses: string[] = []
   #addresses = 0
@@ -85,7 +85,7 @@ export class SimNetwork {
       nextPort: FIRST_FREE_PORT,
     }
     this.#hosts.set(name, host)
-    this.#told.set(name, host.address)
+    this.#dnsRecords.set(name, host.address)
     return host
   }
 
@@ -110,19 +110,19 @@ export class SimNetwork {
       if (connection.hostName === name) connection.vanish()
     }
     this.scheduler.after(lagMs, EVENT.network, () => {
-      if (host.address === address) this.#told.set(name, address)
+      if (host.address === address) this.#dnsRecords.set(name, address)
     })
   }
 
   /** Sets the DNS record for `name`, or removes it if `address` is undefined. */
   tell(name: string, address: string | undefined): void {
-    if (address === undefined) this.#told.delete(name)
-    else this.#told.set(name, address)
+    if (address === undefined) this.#dnsRecords.delete(name)
+    else this.#dnsRecords.set(name, address)
   }
 
   /** Resolves a name, or returns undefined if it is unknown. An IP address resolves to itself. */
   addressOf(host: string): string | undefined {
-    return this.#told.get(host) ?? (isAddress(host) ? host : undefined)
+    return this.#dnsRecords.get(host) ?? (isIpAddress(host) ? host : undefined)
   }
 
   /** The host that currently has this address. */

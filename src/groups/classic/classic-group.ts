@@ -12,12 +12,12 @@ import { ClassicMember, type GroupProtocol } from './classic-member.ts'
 import { MemberRoster } from './member-roster.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
 import type { CommittedEntry } from '../committed-offsets.ts'
-import type { CommitClaim, Group } from '../group.ts'
+import type { CommitterIdentity, Group } from '../group.ts'
 import type { GroupMetadata, GroupMetadataRecord } from '../group-records.ts'
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'
 
-const FROM: { readonly [State in GroupState]: readonly GroupState[] } = {
+const VALID_PREVIOUS_STATES: { readonly [State in GroupState]: readonly GroupState[] } = {
   Empty: ['PreparingRebalance'],
   PreparingRebalance: ['Empty', 'CompletingRebalance', 'Stable'],
   CompletingRebalance: ['PreparingRebalance'],
@@ -113,11 +113,14 @@ export class ClassicGroup implements Group {
   }
 
   get canRebalance(): boolean {
-    return FROM.PreparingRebalance.includes(this.#state)
+    return VALID_PREVIOUS_STATES.PreparingRebalance.includes(this.#state)
   }
 
   transitionTo(state: GroupState, nowMs: number): void {
-    assert(FROM[state].includes(this.#state), () => `group ${this.groupId}: ${this.#state} to ${state}`)
+    assert(
+      VALID_PREVIOUS_STATES[state].includes(this.#state),
+      () => `group ${this.groupId}: ${this.#state} to ${state}`,
+    )
     this.#previousState = this.#state
     this.#state = state
     this.stateTimestampMs = nowMs
@@ -139,7 +142,7 @@ export class ClassicGroup implements Group {
     return this.#state === 'Empty' && this.members.pendingCount === 0
   }
 
-  checkCommit(claim: CommitClaim): ErrorCode {
+  checkCommit(claim: CommitterIdentity): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = claim
     if (generation < 0 && this.isEmpty) return ErrorCode.NONE
     // TxnOffsetCommit has no member id before version 3, and kafkajs never sends one.

@@ -15,19 +15,19 @@ import type { GroupHost } from '../group-host.ts'
 import type { GroupMetadata } from '../group-records.ts'
 import { ClassicGroup } from './classic-group.ts'
 import { failedJoin, failedSync, newMemberId } from './classic-member.ts'
-import { Joins } from './join.ts'
-import { Memberships } from './membership.ts'
-import { type GroupWorld, Rebalancer } from './rebalance.ts'
+import { JoinGroupHandler } from './join.ts'
+import { ClassicMembershipHandler } from './membership.ts'
+import { type ClassicGroupContext, Rebalancer } from './rebalance.ts'
 
-export class ClassicGroups implements ClassicProtocol, GroupWorld {
-  readonly clock: GroupWorld['clock']
-  readonly timers: GroupWorld['timers']
-  readonly log: GroupWorld['log']
-  readonly configs: GroupWorld['configs']
+export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
+  readonly clock: ClassicGroupContext['clock']
+  readonly timers: ClassicGroupContext['timers']
+  readonly log: ClassicGroupContext['log']
+  readonly configs: ClassicGroupContext['configs']
   readonly #host: GroupHost
   readonly #rebalancer: Rebalancer
-  readonly #joins: Joins
-  readonly #memberships: Memberships
+  readonly #joins: JoinGroupHandler
+  readonly #memberships: ClassicMembershipHandler
 
   constructor(host: GroupHost) {
     this.#host = host
@@ -36,8 +36,8 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
     this.log = host.env.log
     this.configs = host.configs
     this.#rebalancer = new Rebalancer(this)
-    this.#joins = new Joins(this, this.#rebalancer)
-    this.#memberships = new Memberships(this, this.#rebalancer)
+    this.#joins = new JoinGroupHandler(this, this.#rebalancer)
+    this.#memberships = new ClassicMembershipHandler(this, this.#rebalancer)
   }
 
   /** Starts the session timers of a loaded group. A record with members but no leader triggers a rebalance. */
@@ -116,7 +116,7 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
   }
 
   persist({ groupId }: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode> {
-    return this.#host.shard.append([{ type: 'group', group: groupId, metadata }]).settled
+    return this.#host.coordinatorPartition.append([{ type: 'group', group: groupId, metadata }]).settled
   }
 
   newMemberId(prefix: string): string {

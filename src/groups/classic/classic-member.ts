@@ -60,12 +60,12 @@ export class ClassicMember {
   }
 
   /** True while a JoinGroup or SyncGroup of an established member is pending. The member's session does not expire meanwhile. */
-  get waits(): boolean {
+  get hasPendingRequest(): boolean {
     return !this.isNew && (this.awaitingJoin !== undefined || this.awaitingSync !== undefined)
   }
 
   /** Responds to the pending SyncGroup. Returns false if there is none. */
-  answerSync(response: SyncGroupResponse): boolean {
+  completeSync(response: SyncGroupResponse): boolean {
     const answer = this.awaitingSync
     this.awaitingSync = undefined
     answer?.(response)
@@ -94,7 +94,7 @@ export class ClassicMember {
 }
 
 /** The longest member id prefix, in characters, chosen so that the id fits a protocol string (32,767 bytes). */
-const PREFIX_MAX = 8_000
+const MEMBER_ID_PREFIX_LENGTH_MAX = 8_000
 
 /** Returns the prefix followed by a random UUID, as in Kafka. */
 export function newMemberId(prefix: string, random: Pick<Random, 'bytes'>): string {
@@ -103,7 +103,7 @@ export function newMemberId(prefix: string, random: Pick<Random, 'bytes'>): stri
   bytes[8] = (bytes[8]! & 0x3f) | 0x80
   const hex = Buffer.from(bytes).toString('hex')
   const uuid = hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
-  return `${prefix.slice(0, PREFIX_MAX)}-${uuid}`
+  return `${prefix.slice(0, MEMBER_ID_PREFIX_LENGTH_MAX)}-${uuid}`
 }
 
 export function failedJoin(memberId: string): Omit<JoinGroupResponse, 'errorCode'> {

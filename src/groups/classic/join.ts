@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { ClassicMember, failedJoin, type GroupProtocol } from './classic-member.ts'
 import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from '../group-api.ts'
-import { type GroupWorld, joined, type Rebalancer } from './rebalance.ts'
+import { type ClassicGroupContext, joinGroupResponseFor, type Rebalancer } from './rebalance.ts'
 
 /** KIP-394: a dynamic member first gets its id, then joins with it. */
 export const MEMBER_ID_REQUIRED_SINCE = 4
@@ -25,12 +25,12 @@ interface Join {
   readonly answer: (response: JoinGroupResponse) => void
 }
 
-export class Joins {
-  readonly #world: GroupWorld
+export class JoinGroupHandler {
+  readonly #context: ClassicGroupContext
   readonly #rebalancer: Rebalancer
 
-  constructor(world: GroupWorld, rebalancer: Rebalancer) {
-    this.#world = world
+  constructor(groupContext: ClassicGroupContext, rebalancer: Rebalancer) {
+    this.#context = groupContext
     this.#rebalancer = rebalancer
   }
 
@@ -59,13 +59,13 @@ export class Joins {
       } else if (request.memberId === '') {
         this.#joinNew(group, join)
       } else {
-        this.#joinAgain(group, join)
+        this.#rejoin(group, join)
       }
     })
   }
 
   #accepts(group: ClassicGroup, memberId: string): boolean {
-    const max = this.#world.configs()['group.max.size']
+    const max = this.#context.configs()['group.max.size']
     const member = group.members.get(memberId)
     switch (group.state) {
       case 'Empty':
@@ -81,10 +81,10 @@ export class Joins {
 
   #joinNew(group: ClassicGroup, join: Join): void {
     const { groupInstanceId } = join.request
-    const newId = this.#world.newMemberId(groupInstanceId ?? join.context.clientId)
+    const newId = this.#context.newMemberId(groupInstanceId ?? join.context.clientId)
     if (groupInstanceId === null) {
       if (join.context.apiVersion < MEMBER_ID_REQUIRED_SINCE) this.#add(group, join, newId)
-      else this.#giveId(group, join, newId)
+      else this.#issueMemberId(group, join, newId)
       return
     }
     const oldId = group.members.staticIdOf(groupInstanceId)
@@ -92,8 +92,8 @@ export class Joins {
     else this.#replaceStatic(group, join, { groupInstanceId, oldId, newId })
   }
 
-  #giveId(group: ClassicGroup, join: Join, memberId: string): void {
-    const timer = this.#world.timers.after(join.sessionTimeoutMs, () => {
+  #issueMemberId(group: ClassicGroup, join: Join, memberId: string): void {
+    const timer = this.#context.timers.after(join.sessionTimeoutMs, () => {
       if (group.members.isPending(memberId)) this.#rebalancer.removePending(group, memberId)
     })
     group.members.addPending(memberId, timer)
@@ -119,7 +119,7 @@ export class Joins {
     this.#rebalancer.rebalanceOrComplete(group, 'a member joined')
   }
 
-  #joinAgain(group: ClassicGroup, join: Join): void {
+  #rejoin(group: ClassicGroup, join: Join): void {
     const { memberId, groupInstanceId } = join.request
     if (group.members.isPending(memberId)) {
       if (groupInstanceId === null) return this.#add(group, join, memberId)
@@ -133,12 +133,12 @@ export class Joins {
         return this.#update(group, member, join, 'a member rejoined')
       case 'CompletingRebalance':
         // The member missed its JoinGroup response, so send it again.
-        if (member.matches(join.protocols)) return join.answer(joined(group, memberId))
+        if (member.matches(join.protocols)) return join.answer(joinGroupResponseFor(group, memberId))
         return this.#update(group, member, join, 'a member changed its metadata')
       case 'Stable':
         // A rejoining leader always triggers a rebalance, because it wants to compute a new assignment.
         if (!group.members.isLeader(memberId) && member.matches(join.protocols)) {
-          return join.answer(joined(group, memberId))
+          return join.answer(joinGroupResponseFor(group, memberId))
         }
         return this.#update(group, member, join, 'the leader, or a member with changed metadata, rejoined')
       case 'Empty':
@@ -174,14 +174,14 @@ export class Joins {
       group.protocolName === group.members.selectProtocol() &&
       !group.differInTopics(old, member)
     if (keepsAssignment) {
-      void this.#world.persist(group, group.toMetadata()).then((error) => {
+      void this.#context.persist(group, group.toMetadata()).then((error) => {
         // If a new generation formed during the write, it has already completed this join, and the member keeps its new id.
         if (member.awaitingJoin !== join.answer) return
         if (error === ErrorCode.NONE) {
-          group.members.answerJoin(member, this.#keptAssignment(group, join, ids.newId, leaderBefore))
+          group.members.completeJoin(member, this.#responseWithoutRebalance(group, join, ids.newId, leaderBefore))
           return
         }
-        group.members.answerJoin(member, { ...failedJoin(''), errorCode: error })
+        group.members.completeJoin(member, { ...failedJoin(''), errorCode: error })
         // Roll back only in a stable group: members that joined during the write may support only this member's new protocols.
         if (!group.is('Stable')) return
         group.members.update(member, old, undefined)
@@ -196,11 +196,16 @@ export class Joins {
   }
 
   /** The response when no rebalance is needed. It must not make the member act as a leader that has to compute an assignment. */
-  #keptAssignment(group: ClassicGroup, { context }: Join, memberId: string, leaderBefore: string): JoinGroupResponse {
+  #responseWithoutRebalance(
+    group: ClassicGroup,
+    { context }: Join,
+    memberId: string,
+    leaderBefore: string,
+  ): JoinGroupResponse {
     if (context.apiVersion >= SKIP_ASSIGNMENT_SINCE) {
-      return { ...joined(group, memberId), skipAssignment: group.members.isLeader(memberId) }
+      return { ...joinGroupResponseFor(group, memberId), skipAssignment: group.members.isLeader(memberId) }
     }
-    return { ...joined(group, memberId), leader: leaderBefore, members: [] }
+    return { ...joinGroupResponseFor(group, memberId), leader: leaderBefore, members: [] }
   }
 }
 

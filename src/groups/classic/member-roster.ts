@@ -150,8 +150,8 @@ export class MemberRoster {
   ): ClassicMember {
     const old = this.require(oldId)
     const fenced = { errorCode: ErrorCode.FENCED_INSTANCE_ID }
-    this.answerJoin(old, { ...failedJoin(oldId), ...fenced })
-    old.answerSync({ ...failedSync(), ...fenced })
+    this.completeJoin(old, { ...failedJoin(oldId), ...fenced })
+    old.completeSync({ ...failedSync(), ...fenced })
     const wasLeader = this.isLeader(oldId)
     this.remove(oldId)
     const member = new ClassicMember({ ...old, memberId: newId, clientId, clientHost })
@@ -179,7 +179,7 @@ export class MemberRoster {
     this.leader = this.#byId.keys().next().value ?? null
   }
 
-  answerJoin(member: ClassicMember, response: JoinGroupResponse): void {
+  completeJoin(member: ClassicMember, response: JoinGroupResponse): void {
     const answer = member.awaitingJoin
     if (answer === undefined) return
     member.awaitingJoin = undefined
@@ -205,15 +205,15 @@ export class MemberRoster {
     for (const timer of this.#pendingIds.values()) timer.cancel()
     for (const member of this.#byId.values()) {
       member.expiry?.cancel()
-      this.answerJoin(member, { ...failedJoin(member.memberId), errorCode })
-      member.answerSync({ ...failedSync(), errorCode })
+      this.completeJoin(member, { ...failedJoin(member.memberId), errorCode })
+      member.completeSync({ ...failedSync(), errorCode })
     }
   }
 
   #setAwaitingJoin(member: ClassicMember, answer: ClassicMember['awaitingJoin']): void {
     if (member.awaitingJoin !== undefined) {
       // The new JoinGroup supersedes the pending one. The client no longer awaits that response, but it must still be sent.
-      this.answerJoin(member, { ...failedJoin(member.memberId), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
+      this.completeJoin(member, { ...failedJoin(member.memberId), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
     }
     member.awaitingJoin = answer
     if (answer !== undefined) this.#awaitingJoins++

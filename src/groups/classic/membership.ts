@@ -5,14 +5,14 @@ import type { ClassicGroup } from './classic-group.ts'
 import { failedSync, NO_BYTES } from './classic-member.ts'
 import type { LeavingMember, LeftMember } from '../group.ts'
 import type { HeartbeatRequest, SyncGroupRequest, SyncGroupResponse } from '../group-api.ts'
-import type { GroupWorld, Rebalancer } from './rebalance.ts'
+import type { ClassicGroupContext, Rebalancer } from './rebalance.ts'
 
-export class Memberships {
-  readonly #world: GroupWorld
+export class ClassicMembershipHandler {
+  readonly #context: ClassicGroupContext
   readonly #rebalancer: Rebalancer
 
-  constructor(world: GroupWorld, rebalancer: Rebalancer) {
-    this.#world = world
+  constructor(groupContext: ClassicGroupContext, rebalancer: Rebalancer) {
+    this.#context = groupContext
     this.#rebalancer = rebalancer
   }
 
@@ -30,10 +30,10 @@ export class Memberships {
     }
     return new Promise((answer) => {
       // A repeated SyncGroup supersedes the pending one, which the client no longer awaits.
-      member.answerSync({ ...failedSync(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
+      member.completeSync({ ...failedSync(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
       member.awaitingSync = answer
       if (group.members.isLeader(memberId) && group.assignedGeneration !== group.generation) {
-        this.#takeAssignment(group, request)
+        this.#persistAssignment(group, request)
       }
     })
   }
@@ -54,7 +54,7 @@ export class Memberships {
     return ErrorCode.NONE
   }
 
-  #takeAssignment(group: ClassicGroup, request: SyncGroupRequest): void {
+  #persistAssignment(group: ClassicGroup, request: SyncGroupRequest): void {
     const assignments = new Map<string, Uint8Array>()
     for (const { memberId } of group.members.values()) assignments.set(memberId, NO_BYTES)
     for (const { memberId, assignment } of request.assignments) {
@@ -62,7 +62,7 @@ export class Memberships {
     }
     const { generation } = group
     group.assignedGeneration = generation
-    void this.#world.persist(group, group.toMetadata(assignments)).then((error) => {
+    void this.#context.persist(group, group.toMetadata(assignments)).then((error) => {
       // During the write, the group may have started another rebalance or been unloaded from this node.
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return
       if (error === ErrorCode.NONE) {
@@ -97,7 +97,7 @@ export class Memberships {
       } else {
         this.#rebalancer.completeIfJoined(group)
       }
-      this.#world.released(group)
+      this.#context.released(group)
     }
     return left
   }

@@ -10,7 +10,7 @@ import type { JoinGroupResponse } from '../group-api.ts'
 import type { GroupMetadata } from '../group-records.ts'
 
 /** The services that classic group logic needs from its coordinator partition. */
-export interface GroupWorld {
+export interface ClassicGroupContext {
   readonly clock: Clock
   readonly timers: Timers
   readonly log: Logger
@@ -27,10 +27,10 @@ export interface GroupWorld {
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000
 
 export class Rebalancer {
-  readonly #world: GroupWorld
+  readonly #context: ClassicGroupContext
 
-  constructor(world: GroupWorld) {
-    this.#world = world
+  constructor(groupContext: ClassicGroupContext) {
+    this.#context = groupContext
   }
 
   /** Handles a membership or metadata change: starts a rebalance, or completes the running one if all members have joined. */
@@ -47,10 +47,10 @@ export class Rebalancer {
     this.#stopSyncTimer(group)
     group.members.pendingSyncs.clear()
     const initial = group.state === 'Empty'
-    group.transitionTo('PreparingRebalance', this.#world.clock.nowMs())
-    this.#world.log.debug('group rebalances', { group: group.groupId, generation: group.generation, reason })
+    group.transitionTo('PreparingRebalance', this.#context.clock.nowMs())
+    this.#context.log.debug('group rebalances', { group: group.groupId, generation: group.generation, reason })
     if (initial) {
-      const delayMs = this.#world.configs()['group.initial.rebalance.delay.ms']
+      const delayMs = this.#context.configs()['group.initial.rebalance.delay.ms']
       this.#delayInitial(group, delayMs, Math.max(group.members.rebalanceTimeoutMs - delayMs, 0))
     } else if (group.members.haveAllJoined) {
       this.complete(group)
@@ -80,32 +80,32 @@ export class Rebalancer {
       this.#setJoinTimer(group, group.members.rebalanceTimeoutMs, () => this.complete(group))
       return
     }
-    group.nextGeneration(this.#world.clock.nowMs())
+    group.nextGeneration(this.#context.clock.nowMs())
     if (group.is('Empty')) this.#writeEmpty(group)
-    else this.#answerJoins(group)
+    else this.#completeJoins(group)
   }
 
   #writeEmpty(group: ClassicGroup): void {
-    void this.#world.persist(group, group.toMetadata()).then((error) => {
+    void this.#context.persist(group, group.toMetadata()).then((error) => {
       if (error === ErrorCode.NONE || group.is('Dead')) return
       // No request depends on this write. After a failover the previous generation is loaded, and its members expire.
-      this.#world.log.warn('the state of a consumer group that became empty could not be persisted', {
+      this.#context.log.warn('the state of a consumer group that became empty could not be persisted', {
         group: group.groupId,
         error,
       })
     })
   }
 
-  #answerJoins(group: ClassicGroup): void {
+  #completeJoins(group: ClassicGroup): void {
     for (const member of group.members.values()) {
       group.members.pendingSyncs.add(member.memberId)
-      group.members.answerJoin(member, joined(group, member.memberId))
+      group.members.completeJoin(member, joinGroupResponseFor(group, member.memberId))
       member.isNew = false
       this.touch(group, member)
     }
     const { generation } = group
     const timeoutMs = clampMs(group.members.rebalanceTimeoutMs)
-    group.syncTimer = this.#world.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
+    group.syncTimer = this.#context.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
   }
 
   /** Removes members that joined but did not send SyncGroup in time. */
@@ -128,25 +128,25 @@ export class Rebalancer {
 
   /** Makes the group stable and gives each member its committed assignment. */
   assign(group: ClassicGroup, assignments: ReadonlyMap<string, Uint8Array>): void {
-    group.transitionTo('Stable', this.#world.clock.nowMs())
+    group.transitionTo('Stable', this.#context.clock.nowMs())
     for (const member of group.members.values()) {
       member.assignment = assignments.get(member.memberId) ?? NO_BYTES
-      this.#answerSync(group, member, ErrorCode.NONE)
+      this.#completeSync(group, member, ErrorCode.NONE)
     }
   }
 
   resetAssignment(group: ClassicGroup, error: ErrorCode): void {
     for (const member of group.members.values()) {
       member.assignment = NO_BYTES
-      this.#answerSync(group, member, error)
+      this.#completeSync(group, member, error)
     }
   }
 
-  #answerSync(group: ClassicGroup, member: ClassicMember, errorCode: ErrorCode): void {
+  #completeSync(group: ClassicGroup, member: ClassicMember, errorCode: ErrorCode): void {
     const named =
       errorCode === ErrorCode.NONE ? { protocolType: group.protocolType, protocolName: group.protocolName } : {}
     const response = { errorCode, ...named, assignment: member.assignment }
-    if (member.answerSync(response)) this.touch(group, member)
+    if (member.completeSync(response)) this.touch(group, member)
   }
 
   /** Restarts the member's session timeout. */
@@ -160,7 +160,7 @@ export class Rebalancer {
   }
 
   #expireAfter(group: ClassicGroup, member: ClassicMember, timeoutMs: number): void {
-    member.expiresAtMs = this.#world.clock.monotonicMs() + timeoutMs
+    member.expiresAtMs = this.#context.clock.monotonicMs() + timeoutMs
     if (member.expiry !== undefined && member.expiryAtMs <= member.expiresAtMs) return
     member.expiry?.cancel()
     this.#setExpiry(group, member)
@@ -168,20 +168,20 @@ export class Rebalancer {
 
   #setExpiry(group: ClassicGroup, member: ClassicMember): void {
     member.expiryAtMs = member.expiresAtMs
-    const delayMs = clampMs(member.expiresAtMs - this.#world.clock.monotonicMs())
-    member.expiry = this.#world.timers.after(delayMs, () => this.#expire(group, member))
+    const delayMs = clampMs(member.expiresAtMs - this.#context.clock.monotonicMs())
+    member.expiry = this.#context.timers.after(delayMs, () => this.#expire(group, member))
   }
 
   #expire(group: ClassicGroup, member: ClassicMember): void {
     member.expiry = undefined
     if (group.members.get(member.memberId) !== member) return
-    if (this.#world.clock.monotonicMs() < member.expiresAtMs) {
+    if (this.#context.clock.monotonicMs() < member.expiresAtMs) {
       this.#setExpiry(group, member)
       return
     }
     // A member with a pending request does not expire. The response restarts its session.
-    if (member.waits) return
-    this.#world.log.info('group member expired', { event: 'group', group: group.groupId, member: member.memberId })
+    if (member.hasPendingRequest) return
+    this.#context.log.info('group member expired', { event: 'group', group: group.groupId, member: member.memberId })
     this.removeMember(group, member, 'a member expired')
   }
 
@@ -195,7 +195,7 @@ export class Rebalancer {
   removePending(group: ClassicGroup, memberId: string): void {
     group.members.remove(memberId)
     this.#completeWithoutDelay(group)
-    this.#world.released(group)
+    this.#context.released(group)
   }
 
   #completeWithoutDelay(group: ClassicGroup): void {
@@ -205,8 +205,8 @@ export class Rebalancer {
   /** Removes a member and fails its pending requests with UNKNOWN_MEMBER_ID. */
   dismiss(group: ClassicGroup, member: ClassicMember): void {
     const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
-    group.members.answerJoin(member, { ...failedJoin(''), errorCode })
-    member.answerSync({ ...failedSync(), errorCode })
+    group.members.completeJoin(member, { ...failedJoin(''), errorCode })
+    member.completeSync({ ...failedSync(), errorCode })
     group.members.remove(member.memberId)
   }
 
@@ -217,7 +217,7 @@ export class Rebalancer {
         return
       }
       group.newMemberAdded = false
-      const furtherMs = this.#world.configs()['group.initial.rebalance.delay.ms']
+      const furtherMs = this.#context.configs()['group.initial.rebalance.delay.ms']
       const nextMs = Math.min(furtherMs, remainingMs)
       this.#delayInitial(group, nextMs, Math.max(remainingMs - nextMs, 0))
     })
@@ -225,7 +225,7 @@ export class Rebalancer {
 
   #setJoinTimer(group: ClassicGroup, delayMs: number, callback: () => void): void {
     group.joinTimer?.cancel()
-    group.joinTimer = this.#world.timers.after(clampMs(delayMs), () => {
+    group.joinTimer = this.#context.timers.after(clampMs(delayMs), () => {
       group.joinTimer = undefined
       callback()
     })
@@ -238,7 +238,7 @@ export class Rebalancer {
 }
 
 /** Builds the JoinGroup response for the current generation. Only the leader gets the member list. */
-export function joined(group: ClassicGroup, memberId: string): JoinGroupResponse {
+export function joinGroupResponseFor(group: ClassicGroup, memberId: string): JoinGroupResponse {
   return {
     errorCode: ErrorCode.NONE,
     generationId: group.generation,

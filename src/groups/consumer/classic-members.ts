@@ -16,11 +16,16 @@ import type {
   SyncGroupResponse,
 } from '../group-api.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
-import { type ClassicSubscription, decodeEmbedded, encodeClassicAssignment, withTopicIds } from './classic-protocol.ts'
+import {
+  type ClassicSubscription,
+  decodeConsumerProtocol,
+  encodeClassicAssignment,
+  withTopicIds,
+} from './classic-protocol.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
-import { canDowngrade, downgrade } from './downgrade.ts'
+import { canDowngrade, downgradeToClassicGroup } from './downgrade.ts'
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
-import { type ConsumerMember, NEW_MEMBER, ReconciliationState, sortedTopicNames } from './records.ts'
+import { type ConsumerMember, CONSUMER_MEMBER_DEFAULTS, ReconciliationState, sortedTopicNames } from './records.ts'
 import { updateTarget } from './target.ts'
 
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
@@ -126,7 +131,7 @@ export class ClassicMembers implements ClassicProtocol {
       protocolType: CONSUMER_PROTOCOL_TYPE,
     }
     if (oldId !== undefined && canDowngrade(group)) {
-      const { generation, protocolName } = downgrade(group, batch)
+      const { generation, protocolName } = downgradeToClassicGroup(group, batch)
       return { ...joined, generationId: generation, protocolName }
     }
     batch.onAppended(() => {
@@ -145,7 +150,7 @@ export class ClassicMembers implements ClassicProtocol {
     }
     if (hasTooLargeProtocols(request)) return new GroupError(ErrorCode.MESSAGE_TOO_LARGE)
     const metadata = protocols[0]?.metadata ?? NO_BYTES
-    const subscription = decodeEmbedded(consumerProtocolSubscription, metadata)
+    const subscription = decodeConsumerProtocol(consumerProtocolSubscription, metadata)
     const isCompatible =
       group.host.configs()['group.consumer.migration.policy'] !== 'disabled' &&
       protocolType === CONSUMER_PROTOCOL_TYPE &&
@@ -216,7 +221,7 @@ function classicMember(
   // Copy the metadata, because the request buffer must not be retained.
   const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
   return {
-    ...NEW_MEMBER,
+    ...CONSUMER_MEMBER_DEFAULTS,
     clientId,
     clientHost,
     instanceId: groupInstanceId,

@@ -16,7 +16,7 @@ import type { Assignment } from '../heartbeat/assignment.ts'
 export type ClassicSubscription = ValueOf<typeof consumerProtocolSubscription>
 
 /** Undefined if the bytes are malformed. */
-export function decodeEmbedded<Value, Input>(
+export function decodeConsumerProtocol<Value, Input>(
   format: MessageFormat<Value, Input>,
   bytes: Uint8Array,
 ): Value | undefined {

@@ -7,15 +7,15 @@ import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
 import type { CommittedEntry } from '../committed-offsets.ts'
-import type { ClassicProtocol, CommitClaim } from '../group.ts'
+import type { ClassicProtocol, CommitterIdentity } from '../group.ts'
 import type { GroupBatch } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
 import type { OffsetRecord } from '../group-records.ts'
-import { countIn, type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
+import { adjustCount, type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import type { MemberTimers } from '../heartbeat/member-timers.ts'
 import { partitionKey } from '../in-flight-offsets.ts'
 import { ClassicMembers } from './classic-members.ts'
-import { canDowngrade, downgrade } from './downgrade.ts'
+import { canDowngrade, downgradeToClassicGroup } from './downgrade.ts'
 import { HeartbeatPacing } from './pacing.ts'
 import { PatternSubscriptions } from './pattern-subscriptions.ts'
 import { ownedPartitionsOf } from './reconcile.ts'
@@ -159,7 +159,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     return isInherited && epoch > this.current(memberId).memberEpoch && epoch <= this.assignmentEpoch
   }
 
-  checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode {
+  checkCommit(claim: CommitterIdentity, offsets: readonly OffsetRecord[]): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch, isTransactional } = claim
     if (epoch < 0 && this.isEmpty) return ErrorCode.NONE
     const isAnonymous = epoch === -1 && memberId === '' && groupInstanceId === null
@@ -234,7 +234,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     for (const memberId of memberIds) this.deleteMember(batch, memberId)
     this.patterns.deleteUnused(batch)
     super.removeMembers(batch, [])
-    if (canDowngrade(this)) downgrade(this, batch)
+    if (canDowngrade(this)) downgradeToClassicGroup(this, batch)
   }
 
   protected sessionTimeoutMs(memberId: string): number {
@@ -246,17 +246,17 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     const { instanceId, serverAssignor, classicMemberMetadata: classic } = member
     if (instanceId !== null && by > 0) this.#staticMembers.set(instanceId, memberId)
     else if (instanceId !== null) this.#staticMembers.delete(instanceId)
-    if (serverAssignor !== null) countIn(this.#assignorVotes, serverAssignor, by)
+    if (serverAssignor !== null) adjustCount(this.#assignorVotes, serverAssignor, by)
     if (classic === null) return
     this.#classicMemberCount += by
     for (const name of new Set(classic.supportedProtocols.map((protocol) => protocol.name))) {
-      countIn(this.#classicProtocols, name, by)
+      adjustCount(this.#classicProtocols, name, by)
     }
   }
 
   #indexAssignment(memberId: string, current: CurrentAssignment, by: 1 | -1): void {
     const { state, memberEpoch, assignedPartitions, partitionsPendingRevocation } = current
-    if (state === ReconciliationState.STABLE) countIn(this.#stableMembers, memberEpoch, by)
+    if (state === ReconciliationState.STABLE) adjustCount(this.#stableMembers, memberEpoch, by)
     for (const { topicId, partitions } of [...assignedPartitions, ...partitionsPendingRevocation]) {
       const owners = this.#owners.get(topicId) ?? new Map<number, string>()
       for (const partition of partitions) {

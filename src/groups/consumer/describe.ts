@@ -7,7 +7,7 @@ import { GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
-import { epochedPartitionsOf, groupedByTopic } from './reconcile.ts'
+import { flattenWithEpochs, groupedByTopic } from './reconcile.ts'
 
 export type ConsumerGroupDescription = ResponseInputOf<typeof consumerGroupDescribe>['groups'][number]
 
@@ -21,10 +21,10 @@ export async function describeConsumerGroup(host: GroupHost, groupId: string): P
     const message = group === undefined ? 'Group not found.' : 'The group is not a consumer group.'
     return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, message)
   })
-  return result instanceof GroupError ? undescribedConsumerGroup(groupId, result) : result
+  return result instanceof GroupError ? consumerGroupDescribeError(groupId, result) : result
 }
 
-export function undescribedConsumerGroup(
+export function consumerGroupDescribeError(
   groupId: string,
   { errorCode, errorMessage }: GroupError,
 ): ConsumerGroupDescription {
@@ -61,5 +61,5 @@ function descriptionOf(group: ConsumerGroup): ConsumerGroupDescription {
 function ownedPartitions(group: ConsumerGroup, memberId: string): Assignment {
   const { assignedPartitions, partitionsPendingRevocation } = group.current(memberId)
   if (partitionsPendingRevocation.length === 0) return assignedPartitions
-  return groupedByTopic(epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], 0))
+  return groupedByTopic(flattenWithEpochs([...assignedPartitions, ...partitionsPendingRevocation], 0))
 }

@@ -20,7 +20,7 @@ export function canDowngrade(group: ConsumerGroup): boolean {
  * The assignment epoch becomes the generation, so reconciled members can still commit before they rejoin. Unless the group is stable, the
  * record names no leader, which makes this coordinator and every later one rebalance.
  */
-export function downgrade(group: ConsumerGroup, batch: GroupBatch): ClassicGroup {
+export function downgradeToClassicGroup(group: ConsumerGroup, batch: GroupBatch): ClassicGroup {
   const { host, groupId } = group
   const [first] = group.members
   assert(first !== undefined, () => `group ${groupId} has no members to convert`)

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Level } from '../../base/format-level.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
-import { below, seeded } from '../../protocol/testing/random.ts'
+import { randomIntBelow, mulberry32 } from '../../protocol/testing/random.ts'
 import { ConsumerRig, type RigMember } from '../testing/consumer-rig.ts'
 
 const ALL = 't0 t1 t2 t3'
@@ -303,7 +303,7 @@ test('invalid heartbeats are rejected and create no group', async () => {
 
 test('under churn, lost responses and failovers, no partition has two owners and nobody is fenced', async () => {
   for (let seed = 1; seed <= 6; seed++) {
-    const random = seeded(seed)
+    const random = mulberry32(seed)
     const rig = await ConsumerRig.open({
       topics: new Map([
         ['t', 7],
@@ -313,10 +313,11 @@ test('under churn, lost responses and failovers, no partition has two owners and
     const members = [...'abcde'].map((id) => rig.member(id))
     const owned = () => members.flatMap(({ partitions }) => partitions.split(' ').filter(Boolean))
     for (let step = 0; step < 200; step++) {
-      const member = members[below(random, members.length)]!
-      const action = below(random, 20)
+      const member = members[randomIntBelow(random, members.length)]!
+      const action = randomIntBelow(random, 20)
       if (action === 0) await rig.failOver()
-      else if (action === 1) member.settings.subscribedTopicNames = [['t'], ['u'], ['t', 'u']][below(random, 3)]!
+      else if (action === 1)
+        member.settings.subscribedTopicNames = [['t'], ['u'], ['t', 'u']][randomIntBelow(random, 3)]!
       else if (action < 4 && member.epoch > 0) await member.beat({ memberEpoch: -1 })
       else if (action < 8) await member.send()
       else assert.equal(await member.beat(), 'NONE', `seed ${seed}, step ${step}`)

@@ -5,7 +5,7 @@ import { Level } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
-import { checkLevel } from '../feature-level.ts'
+import { checkGroupFeatureLevel } from '../feature-level.ts'
 import type { GroupRequestContext } from '../group-api.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
@@ -15,13 +15,13 @@ import { checkHeartbeatRequest, type ConsumerHeartbeatRequest } from './heartbea
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
 import { SETTLING_INTERVAL_MS, WAITING_INTERVAL_MS } from './pacing.ts'
 import type { PatternAccess } from './pattern-subscriptions.ts'
-import { epochedPartitionsOf, groupedByTopic } from './reconcile.ts'
+import { flattenWithEpochs, groupedByTopic } from './reconcile.ts'
 import {
   CONSUMER_RECORDS,
   type ConsumerMember,
   JOIN_EPOCH,
   LEAVE_EPOCH,
-  NEW_MEMBER,
+  CONSUMER_MEMBER_DEFAULTS,
   ReconciliationState,
   sortedTopicNames,
   STATIC_LEAVE_EPOCH,
@@ -45,7 +45,7 @@ export async function consumerHeartbeat(
 ): Promise<ConsumerHeartbeatResponse> {
   const result =
     checkHeartbeatRequest(request, context.apiVersion, host.configs()) ??
-    (await checkLevel(host.metadata, Level.CONSUMER_GROUPS, 'The consumer protocol')) ??
+    (await checkGroupFeatureLevel(host.metadata, Level.CONSUMER_GROUPS, 'The consumer protocol')) ??
     (await checkPattern(host, request, context)) ??
     (await host.write(request.groupId, (batch) => decide(host, batch, request, context)))
   if (!(result instanceof GroupError)) return result
@@ -60,7 +60,7 @@ async function checkPattern(
   if (pattern === null || pattern === '') return undefined
   const group = host.groups.get(groupId)
   if (group instanceof ConsumerGroup && group.patterns.has(pattern)) return undefined
-  const problem = await matcher.problemOf(pattern)
+  const problem = await matcher.validate(pattern)
   if (problem === undefined) return undefined
   return new GroupError(ErrorCode.INVALID_REGULAR_EXPRESSION, problem)
 }
@@ -77,7 +77,7 @@ function decide(
     if (group instanceof GroupError) return group
     const id = memberId || Buffer.from(host.env.random.bytes(16)).toString('base64url')
     const join = { ...request, memberId: id }
-    return admit(group, batch, join) ?? advance(group, batch, join, context)
+    return admit(group, batch, join) ?? updateAndReconcileMember(group, batch, join, context)
   }
   const { group } = batch
   // The member was fenced during a downgrade to classic. UNKNOWN_MEMBER_ID makes it rejoin, whereas GROUP_ID_NOT_FOUND is fatal.
@@ -88,7 +88,7 @@ function decide(
   const unknown = group.checkMember(memberId, instanceId)
   if (unknown !== ErrorCode.NONE) return memberError(unknown)
   if (memberEpoch < JOIN_EPOCH) return leave(group, batch, request)
-  return checkEpoch(group, batch, request) ?? advance(group, batch, request, context)
+  return checkEpoch(group, batch, request) ?? updateAndReconcileMember(group, batch, request, context)
 }
 
 function memberError(errorCode: ErrorCode = ErrorCode.UNKNOWN_MEMBER_ID): GroupError {
@@ -153,7 +153,7 @@ function leave(
   } else {
     const current = group.current(memberId)
     // Reset the assignment epochs to 0, so that the replacement member counts as their owner whatever epoch it starts with.
-    const kept = epochedPartitionsOf(current.assignedPartitions, 0).map((one) => ({ ...one, epoch: 0 }))
+    const kept = flattenWithEpochs(current.assignedPartitions, 0).map((one) => ({ ...one, epoch: 0 }))
     batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
       ...current,
       memberEpoch,
@@ -169,7 +169,7 @@ function leave(
   return { errorCode: ErrorCode.NONE, memberId, memberEpoch }
 }
 
-function advance(
+function updateAndReconcileMember(
   group: ConsumerGroup,
   batch: GroupBatch,
   request: ConsumerHeartbeatRequest,
@@ -177,7 +177,7 @@ function advance(
 ): ConsumerHeartbeatResponse {
   const { memberId, memberEpoch: knownEpoch, topicPartitions: owned } = request
   // A join carries all member fields, so nothing is inherited from a static predecessor or an earlier membership.
-  const known = knownEpoch === JOIN_EPOCH ? NEW_MEMBER : group.members.get(memberId)!
+  const known = knownEpoch === JOIN_EPOCH ? CONSUMER_MEMBER_DEFAULTS : group.members.get(memberId)!
   const member = updatedMember(known, request, context)
   const isResubscribed = updateMember(group, batch, memberId, member)
   const isRecent = isResubscribed || group.pacing.sinceChangeMs(memberId) < NEWCOMER_MS
@@ -201,8 +201,8 @@ function advance(
   batch.onAppended(() => {
     group.touch(memberId)
     group.inheritedMembers.delete(memberId)
-    if (isFresh) group.pacing.changed(memberId)
-    group.pacing.expect(memberId, heartbeatIntervalMs)
+    if (isFresh) group.pacing.markChanged(memberId)
+    group.pacing.expectHeartbeat(memberId, heartbeatIntervalMs)
     group.pacing.setUnconfirmed(memberId, isUnconfirmed)
     if (state !== UNREVOKED_PARTITIONS) group.rebalanceTimers.cancel(memberId)
     else if (isChanged || before.state !== state || !group.rebalanceTimers.has(memberId)) {

@@ -24,7 +24,7 @@ async function classicGroup({
   configs = {},
 } = {}) {
   const rig = await ConsumerRig.open({ configs })
-  const { memberId } = (await rig.form(rig.enter(owning(...owned))))[0]!
+  const { memberId } = (await rig.form(rig.joinWithNewId(owning(...owned))))[0]!
   const assignedPartitions = [{ topic: 't', partitions: assigned }]
   const assignment = encodeVersioned(consumerProtocolAssignment, 3, { assignedPartitions, userData })
   await rig.sync({ memberId, assignments: [{ memberId, assignment }] })
@@ -111,7 +111,7 @@ test('a conversion that is not allowed leaves the group as it is; an empty group
     const joined = errorName((await rig.join(owning())).errorCode)
     assert.equal(joined, options === disabled ? 'INCONSISTENT_GROUP_PROTOCOL' : 'MEMBER_ID_REQUIRED')
     await a.beat({ memberEpoch: -1 })
-    await rig.form(rig.enter())
+    await rig.form(rig.joinWithNewId())
     assert.equal(await typeOf(rig), 'classic')
   }
 })

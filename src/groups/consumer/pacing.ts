@@ -23,7 +23,7 @@ export class HeartbeatPacing {
   }
 
   /** Records that the member joined, or that its subscription or assignment changed. */
-  changed(memberId: string): void {
+  markChanged(memberId: string): void {
     this.#changedAtMs.set(memberId, this.#clock.monotonicMs())
   }
 
@@ -31,7 +31,7 @@ export class HeartbeatPacing {
     return this.#clock.monotonicMs() - (this.#changedAtMs.get(memberId) ?? -Infinity)
   }
 
-  expect(memberId: string, intervalMs: number): void {
+  expectHeartbeat(memberId: string, intervalMs: number): void {
     this.#dueAtMs.set(memberId, this.#clock.monotonicMs() + intervalMs)
   }
 

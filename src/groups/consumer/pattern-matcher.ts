@@ -8,7 +8,7 @@ import { Turns } from '../../env/turns.ts'
 /** The maximum pattern length in characters, after expanding counted repetitions such as `x{100}`. */
 const PATTERN_SIZE_MAX = 8_000
 /** The cost limit of one match (regex instructions × name length). It allows the largest pattern against the longest topic name. */
-const WORK_MAX = 4_000_000
+const MATCH_COST_MAX = 4_000_000
 /** The match cost (regex instructions × name length) that counts as one step towards yielding to the event loop. */
 const WORK_PER_STEP = 2_000
 
@@ -30,10 +30,10 @@ export class PatternMatcher {
    * Returns why the pattern is invalid, or undefined if it is valid. Pass `longestName` (in characters) if names can be longer than
    * topic names.
    */
-  async problemOf(pattern: string, longestName = 0): Promise<string | undefined> {
+  async validate(pattern: string, longestName = 0): Promise<string | undefined> {
     const compiled = await this.#compile(pattern)
     if (typeof compiled === 'string') return compiled
-    if (compiled.programSize() * longestName <= WORK_MAX) return undefined
+    if (compiled.programSize() * longestName <= MATCH_COST_MAX) return undefined
     return `The pattern is too large for a name of ${longestName} characters.`
   }
 

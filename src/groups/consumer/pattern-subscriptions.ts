@@ -2,7 +2,7 @@
 // heartbeat found it unresolved or outdated. The result is a record, so a new coordinator continues with the same topics.
 
 import type { GroupBatch } from '../group-batch.ts'
-import { countIn } from '../heartbeat/heartbeat-group.ts'
+import { adjustCount } from '../heartbeat/heartbeat-group.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import type { PatternMatcher } from './pattern-matcher.ts'
 import { CONSUMER_RECORDS, sortedTopicNames } from './records.ts'
@@ -37,8 +37,8 @@ export class PatternSubscriptions {
     this.#group = group
     group.table.watch(CONSUMER_RECORDS.member, (_, before, after) => {
       const [old, pattern] = [before?.subscribedTopicRegex, after?.subscribedTopicRegex]
-      if (pattern) countIn(this.#subscribers, pattern, 1)
-      if (old && countIn(this.#subscribers, old, -1) === 0) this.#abandoned.add(old)
+      if (pattern) adjustCount(this.#subscribers, pattern, 1)
+      if (old && adjustCount(this.#subscribers, old, -1) === 0) this.#abandoned.add(old)
     })
   }
 

@@ -3,12 +3,12 @@
 //
 // Invariant: a partition is assigned to, or pending revocation by, at most one member.
 
-import { type Assignment, isSameAssignment, lookupOf } from '../heartbeat/assignment.ts'
+import { type Assignment, isSameAssignment, assignmentPredicate } from '../heartbeat/assignment.ts'
 import { type CurrentAssignment, type PartitionsWithEpochs, ReconciliationState } from './records.ts'
 
 const { STABLE, UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
 
-export interface Reconciliation {
+export interface ReconciliationInput {
   readonly target: Assignment
   readonly targetEpoch: number
   /** The partitions that the member reports as owned. Null means unchanged. */
@@ -18,14 +18,14 @@ export interface Reconciliation {
   readonly isOwnedByOther: (topicId: string, partition: number) => boolean
 }
 
-export interface EpochedPartition {
+export interface PartitionWithEpoch {
   readonly topicId: string
   readonly partition: number
   readonly epoch: number
 }
 
 /** Returns `current` itself if nothing changes. Leaves `previousMemberEpoch` to the caller. */
-export function reconcile(current: CurrentAssignment, input: Reconciliation): CurrentAssignment {
+export function reconcile(current: CurrentAssignment, input: ReconciliationInput): CurrentAssignment {
   const next = nextAssignment(current, input)
   const isSame =
     next.memberEpoch === current.memberEpoch &&
@@ -35,18 +35,18 @@ export function reconcile(current: CurrentAssignment, input: Reconciliation): Cu
   return isSame ? current : next
 }
 
-function nextAssignment(current: CurrentAssignment, input: Reconciliation): CurrentAssignment {
+function nextAssignment(current: CurrentAssignment, input: ReconciliationInput): CurrentAssignment {
   const { targetEpoch, isSubscribed, isOwnedByOther } = input
-  const isOwned = input.owned === null ? () => true : lookupOf(input.owned)
-  const ownsAny = (partitions: readonly EpochedPartition[]): boolean =>
+  const isOwned = input.owned === null ? () => true : assignmentPredicate(input.owned)
+  const ownsAny = (partitions: readonly PartitionWithEpoch[]): boolean =>
     partitions.some(({ topicId, partition }) => isOwned(topicId, partition))
-  const assigned = epochedPartitionsOf(current.assignedPartitions, current.memberEpoch)
-  const revoking = epochedPartitionsOf(current.partitionsPendingRevocation, current.memberEpoch)
+  const assigned = flattenWithEpochs(current.assignedPartitions, current.memberEpoch)
+  const revoking = flattenWithEpochs(current.partitionsPendingRevocation, current.memberEpoch)
   const target = input.target.filter(({ topicId }) => isSubscribed(topicId))
-  const isTarget = lookupOf(target)
+  const isTarget = assignmentPredicate(target)
   // Finish one revocation before starting the next, so that the rebalance timeout measures the member and not the group's churn.
   const isRevoking = ownsAny(revoking)
-  const keeps = ({ topicId, partition }: EpochedPartition): boolean =>
+  const keeps = ({ topicId, partition }: PartitionWithEpoch): boolean =>
     isRevoking ? isSubscribed(topicId) : isTarget(topicId, partition)
   const kept = assigned.filter(keeps)
   const revoked = [...(isRevoking ? revoking : []), ...assigned.filter((one) => !keeps(one))]
@@ -58,7 +58,7 @@ function nextAssignment(current: CurrentAssignment, input: Reconciliation): Curr
       partitionsPendingRevocation: groupedByTopic(revoked),
     }
   }
-  const isAssigned = lookupOf(current.assignedPartitions)
+  const isAssigned = assignmentPredicate(current.assignedPartitions)
   let state: number = STABLE
   for (const { topicId, partitions } of target) {
     for (const partition of partitions) {
@@ -77,7 +77,7 @@ function nextAssignment(current: CurrentAssignment, input: Reconciliation): Curr
 }
 
 /** Records from before KIP-1251 have no epochs: their partitions count as assigned at `memberEpoch`. */
-export function epochedPartitionsOf(topics: PartitionsWithEpochs, memberEpoch: number): EpochedPartition[] {
+export function flattenWithEpochs(topics: PartitionsWithEpochs, memberEpoch: number): PartitionWithEpoch[] {
   return topics.flatMap(({ topicId, partitions, assignmentEpochs }) =>
     partitions.map((partition, i) => ({
       topicId,
@@ -87,7 +87,7 @@ export function epochedPartitionsOf(topics: PartitionsWithEpochs, memberEpoch: n
   )
 }
 
-export function groupedByTopic(partitions: readonly EpochedPartition[]): PartitionsWithEpochs {
+export function groupedByTopic(partitions: readonly PartitionWithEpoch[]): PartitionsWithEpochs {
   return [...Map.groupBy(partitions, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => {
     const sorted = ofTopic.toSorted((a, b) => a.partition - b.partition)
     return {
@@ -99,7 +99,7 @@ export function groupedByTopic(partitions: readonly EpochedPartition[]): Partiti
 }
 
 /** Returns the member's assigned partitions and those pending revocation. No other member may be given them. */
-export function ownedPartitionsOf(current: CurrentAssignment): EpochedPartition[] {
+export function ownedPartitionsOf(current: CurrentAssignment): PartitionWithEpoch[] {
   const { assignedPartitions, partitionsPendingRevocation, memberEpoch } = current
-  return epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], memberEpoch)
+  return flattenWithEpochs([...assignedPartitions, ...partitionsPendingRevocation], memberEpoch)
 }

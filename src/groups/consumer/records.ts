@@ -44,7 +44,7 @@ export const LEAVE_EPOCH = -1
 /** A static member has left for a restart, and keeps its partitions until its session ends. */
 export const STATIC_LEAVE_EPOCH = -2
 
-export const NEW_MEMBER: ConsumerMember = {
+export const CONSUMER_MEMBER_DEFAULTS: ConsumerMember = {
   instanceId: null,
   rackId: null,
   clientId: '',

@@ -24,7 +24,7 @@ export function updateTarget(
   const delayMs = group.assignmentDelayMs(intervalMs * (forNewcomer ? NEWCOMER_INTERVAL_SHARE : 1))
   if (delayMs > 0) return delayMs
   // The epoch's metadata hash must match the topics used here, or a target computed from stale metadata would never be replaced.
-  if (!group.hasTopicsOfEpoch) group.bumpEpoch(batch)
+  if (!group.isMetadataHashUnchanged) group.bumpEpoch(batch)
   const targets = ASSIGNORS[group.assignorName]!({
     members: assignableMembers(group),
     ownerOf: (topicId, partition) => group.ownerOf(topicId, partition),

@@ -8,12 +8,12 @@ import { type ClassicMember, NO_BYTES } from '../classic/classic-member.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
 import { partitionKey } from '../in-flight-offsets.ts'
-import { type ClassicSubscription, decodeEmbedded, withTopicIds } from './classic-protocol.ts'
+import { type ClassicSubscription, decodeConsumerProtocol, withTopicIds } from './classic-protocol.ts'
 import { ConsumerGroup } from './consumer-group.ts'
 import { groupedByTopic } from './reconcile.ts'
 import {
   CONSUMER_RECORDS,
-  NEW_MEMBER,
+  CONSUMER_MEMBER_DEFAULTS,
   type PartitionsWithEpochs,
   ReconciliationState,
   sortedTopicNames,
@@ -66,11 +66,11 @@ function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[]
     // Skip new members, which own nothing and may not know their id yet. They get REBALANCE_IN_PROGRESS and rejoin.
     if (member.isNew) continue
     const metadata = member.protocols[0]?.metadata ?? NO_BYTES
-    const subscription = decodeEmbedded(consumerProtocolSubscription, metadata)
+    const subscription = decodeConsumerProtocol(consumerProtocolSubscription, metadata)
     const assignment =
       member.assignment.length === 0
         ? { assignedPartitions: [], userData: null }
-        : decodeEmbedded(consumerProtocolAssignment, member.assignment)
+        : decodeConsumerProtocol(consumerProtocolAssignment, member.assignment)
     if (subscription === undefined || assignment === undefined) {
       return "a member's subscription or assignment is malformed"
     }
@@ -103,7 +103,7 @@ function addMembers(group: ConsumerGroup, batch: GroupBatch, members: readonly C
   for (const { member, subscription } of members) {
     const { memberId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs } = member
     batch.put(group.table, CONSUMER_RECORDS.member, memberId, {
-      ...NEW_MEMBER,
+      ...CONSUMER_MEMBER_DEFAULTS,
       clientId,
       clientHost,
       rebalanceTimeoutMs,

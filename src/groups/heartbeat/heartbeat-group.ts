@@ -6,7 +6,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { CommittedEntry } from '../committed-offsets.ts'
-import type { CommitClaim, Group, GroupType } from '../group.ts'
+import type { CommitterIdentity, Group, GroupType } from '../group.ts'
 import type { GroupBatch } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
 import type { OffsetRecord } from '../group-records.ts'
@@ -68,7 +68,7 @@ export abstract class HeartbeatGroup<
     )
   }
 
-  abstract checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode
+  abstract checkCommit(claim: CommitterIdentity, offsets: readonly OffsetRecord[]): ErrorCode
   abstract checkFetch(memberId: string | null, memberEpoch: number): ErrorCode
   abstract checkOffsetDelete(): ErrorCode
   abstract unusedSinceMs(offset: CommittedEntry): number | undefined
@@ -148,11 +148,11 @@ export abstract class HeartbeatGroup<
   /** Whether a subscribed topic was created, deleted or expanded since the last epoch bump. Cheap enough for every heartbeat. */
   get haveTopicsChanged(): boolean {
     // A new coordinator's metadata may lag, and acting on it would revoke the partitions of topics that it does not know yet.
-    return this.host.isMetadataCurrent && !this.hasTopicsOfEpoch
+    return this.host.isMetadataCurrent && !this.isMetadataHashUnchanged
   }
 
   /** Whether the subscribed topics in this node's metadata, even if it is stale, match the hash stored with the group epoch. */
-  get hasTopicsOfEpoch(): boolean {
+  get isMetadataHashUnchanged(): boolean {
     return this.#metadataHash() === this.table.get(this.#types.epoch)?.metadataHash
   }
 
@@ -213,10 +213,10 @@ export abstract class HeartbeatGroup<
   protected countSubscription(before: readonly string[] = [], after: readonly string[] = []): void {
     if (before === after) return
     for (const topic of after) {
-      if (countIn(this.#subscriptions, topic, 1) === 1) this.#hash = undefined
+      if (adjustCount(this.#subscriptions, topic, 1) === 1) this.#hash = undefined
     }
     for (const topic of before) {
-      if (countIn(this.#subscriptions, topic, -1) === 0) this.#hash = undefined
+      if (adjustCount(this.#subscriptions, topic, -1) === 0) this.#hash = undefined
     }
   }
 
@@ -240,7 +240,7 @@ export abstract class HeartbeatGroup<
 }
 
 /** Adds `by` to the key's count and returns the new count. Deletes the key at zero. */
-export function countIn<Key>(counts: Map<Key, number>, key: Key, by: number): number {
+export function adjustCount<Key>(counts: Map<Key, number>, key: Key, by: number): number {
   const count = (counts.get(key) ?? 0) + by
   if (count === 0) counts.delete(key)
   else counts.set(key, count)

@@ -46,7 +46,7 @@ export function recordType<Key, KeyInput, Value extends Input, Input>(
 }
 
 /** Observes changes to a key. `before` is undefined for a new key, and `after` for a deleted one. */
-export type Watcher<Value> = (subject: string, before: Value | undefined, after: Value | undefined) => void
+export type RecordWatcher<Value> = (subject: string, before: Value | undefined, after: Value | undefined) => void
 
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>()
 
@@ -54,7 +54,7 @@ export class RecordTable {
   readonly group: string
   /** Values by record type and subject. Invariant: no inner map is empty. */
   readonly #values = new Map<RecordType<unknown>, Map<string, unknown>>()
-  readonly #watchers = new Map<RecordType<unknown>, Watcher<never>[]>()
+  readonly #watchers = new Map<RecordType<unknown>, RecordWatcher<never>[]>()
 
   constructor(group: string) {
     this.group = group
@@ -82,7 +82,7 @@ export class RecordTable {
   }
 
   /** Registers a watcher that maintains an index. It also runs during loading and rollback, so it must have no other side effects. */
-  watch<Value>(type: RecordType<Value>, watcher: Watcher<Value>): void {
+  watch<Value>(type: RecordType<Value>, watcher: RecordWatcher<Value>): void {
     this.#watchers.set(type, [...(this.#watchers.get(type) ?? []), watcher])
   }
 
@@ -96,7 +96,7 @@ export class RecordTable {
     if (values.size === 0) this.#values.delete(type)
     else this.#values.set(type, values)
     for (const watcher of this.#watchers.get(type) ?? []) {
-      ;(watcher as Watcher<unknown>)(subject, before, value ?? undefined)
+      ;(watcher as RecordWatcher<unknown>)(subject, before, value ?? undefined)
     }
     return { ...record, value: before ?? null }
   }

@@ -25,7 +25,7 @@ const NAME_LENGTH_MAX = 249
 /** Subscriptions are limited in size because they stay in memory on every replica. Other group types have the same limit. */
 const SUBSCRIPTION_BYTES_MAX = 1024 * 1024
 /** The shortest interval that a member is given while it waits for its assignment. */
-const HURRIED_INTERVAL_MS = 100
+const HEARTBEAT_INTERVAL_MS_MIN = 100
 
 const NOT_ASSIGNED: ShareMemberAssignment = {
   memberEpoch: 0,
@@ -35,7 +35,7 @@ const NOT_ASSIGNED: ShareMemberAssignment = {
 }
 
 /** Validates the request independently of the group's state. Returns an error message, or undefined if it is valid. */
-export function shareHeartbeatProblem(
+export function validateShareHeartbeat(
   { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics }: ShareHeartbeatRequest,
   topicsMax: number,
 ): string | undefined {
@@ -63,7 +63,7 @@ export function shareHeartbeatProblem(
   return shareGroupIdProblem(groupId)
 }
 
-/** The request must have passed `shareHeartbeatProblem`. */
+/** The request must have passed `validateShareHeartbeat`. */
 export function heartbeatShareGroup(
   host: GroupHost,
   request: ShareHeartbeatRequest,
@@ -76,7 +76,7 @@ export function heartbeatShareGroup(
     if (group instanceof GroupError) return group
     const refusal = memberRefusal(group, request)
     if (refusal !== undefined) return refusal
-    if (memberEpoch !== LEAVE_EPOCH) return stay(group, batch, request, context)
+    if (memberEpoch !== LEAVE_EPOCH) return updateAndAssignMember(group, batch, request, context)
     group.removeMembers(batch, [memberId])
     return { errorCode: ErrorCode.NONE, memberId, memberEpoch, heartbeatIntervalMs: 0 }
   })
@@ -103,7 +103,7 @@ function memberRefusal(group: ShareGroup, { memberId, memberEpoch }: ShareHeartb
   return new GroupError(ErrorCode.FENCED_MEMBER_EPOCH, message)
 }
 
-function stay(
+function updateAndAssignMember(
   group: ShareGroup,
   batch: GroupBatch,
   request: ShareHeartbeatRequest,
@@ -146,7 +146,7 @@ function heartbeatIntervalMs(group: ShareGroup, configs: GroupConfigs): number {
   const progressMs = group.keeper.progressExpectedInMs
   if (progressMs === undefined && group.assignmentEpoch === group.epoch) return intervalMs
   const delayMs = Math.ceil(group.assignmentDelayMs(configs['share.assignment.interval.ms']))
-  return Math.min(intervalMs, Math.max(HURRIED_INTERVAL_MS, progressMs ?? delayMs))
+  return Math.min(intervalMs, Math.max(HEARTBEAT_INTERVAL_MS_MIN, progressMs ?? delayMs))
 }
 
 /** Adds or updates the member. Returns true if it is new or its subscription changed. */

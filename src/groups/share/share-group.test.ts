@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { shareHeartbeatProblem } from './heartbeat.ts'
+import { validateShareHeartbeat } from './heartbeat.ts'
 import { alterShareOffsets, deleteShareOffsets } from './offsets.ts'
 import { ShareGroupRig } from './testing/share-group-rig.ts'
 
@@ -80,7 +80,7 @@ test('wrong epochs, too many members and other group types are rejected', async 
 
 test('malformed heartbeats', () => {
   const valid = { groupId: 'g', memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: ['t'] }
-  assert.equal(shareHeartbeatProblem(valid, 1), undefined)
+  assert.equal(validateShareHeartbeat(valid, 1), undefined)
   for (const change of [
     { groupId: ' ' },
     { groupId: 'é'.repeat(501) },
@@ -92,10 +92,10 @@ test('malformed heartbeats', () => {
     { subscribedTopicNames: ['t', 'u'] },
     { subscribedTopicNames: ['t'.repeat(250)] },
   ]) {
-    assert.notEqual(shareHeartbeatProblem({ ...valid, ...change }, 1), undefined)
+    assert.notEqual(validateShareHeartbeat({ ...valid, ...change }, 1), undefined)
   }
   const subscribedTopicNames = Array<string>(5_000).fill('t'.repeat(249))
-  assert.match(shareHeartbeatProblem({ ...valid, subscribedTopicNames }, 5_000) ?? '', /bytes/)
+  assert.match(validateShareHeartbeat({ ...valid, subscribedTopicNames }, 5_000) ?? '', /bytes/)
 })
 
 test('an added partition starts at offset 0, and a topic that is created again is a new topic', async () => {
@@ -214,7 +214,7 @@ test("a deposed coordinator's late call does not affect a later group with the s
     const first = new ShareGroupRig()
     for (let i = 0; i < 3; i++) await first.alter('t', [5, 6, 7, 8])
     const release = first.port.hold()
-    const { host } = first.rig.coordinator.route('g').shard!
+    const { host } = first.rig.coordinator.route('g').coordinatorPartition!
     const topics = [{ topicName: 't', topicId: first.rig.idOf('t'), startOffsets: new Map([[0, 9]]) }]
     const lateCall =
       late === 'reset'

@@ -6,11 +6,11 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Group } from '../group.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
-import { lookupOf } from '../heartbeat/assignment.ts'
+import { assignmentPredicate } from '../heartbeat/assignment.ts'
 import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { assignShares } from './simple-assignor.ts'
-import { firstStateError, StateKeeper } from './state-keeper.ts'
+import { firstStateError, ShareStateReconciler } from './state-keeper.ts'
 import { assertDisjoint, NO_STATE_PARTITIONS, type StatePartitions, topicsWithState } from './state-partitions.ts'
 import { deleteState } from './state-steps.ts'
 
@@ -19,7 +19,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   readonly protocolType = 'share'
   /** As in Kafka, a share group never expires. It keeps its offsets until it is deleted. */
   readonly isExpirable = false
-  readonly keeper: StateKeeper = new StateKeeper(this)
+  readonly keeper: ShareStateReconciler = new ShareStateReconciler(this)
   /** The number of DeleteGroups requests in progress. */
   #deletions = 0
 
@@ -61,7 +61,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
       previous: this.target(memberId),
     }))
     const targets = assignShares(members, topics)
-    const isInitialized = lookupOf(topics)
+    const isInitialized = assignmentPredicate(topics)
     for (const [memberId, target] of targets) {
       assert(this.members.has(memberId), 'partitions are assigned to an unknown member')
       const hasState = target.every(({ topicId, partitions }) =>

@@ -15,16 +15,16 @@ import {
   type StatePartitions,
   subtractPartitions,
   topicsWithState,
-  unitePartitions,
+  unionOfPartitions,
   withoutTopics,
 } from './state-partitions.ts'
-import { deleteState, initializeState, type TopicErrors, wholeTopic, writeToGroup } from './state-steps.ts'
+import { deleteState, initializeState, type TopicErrors, allPartitionsOfTopic, writeToGroup } from './state-steps.ts'
 
 const BACKOFF = { firstMs: 200, maxMs: 10_000 }
 /** The maximum number of running and queued operations per group. */
 const OPERATIONS_MAX = 1_000
 
-export class StateKeeper {
+export class ShareStateReconciler {
   readonly #group: ShareGroup
   #lastOperation: Promise<unknown> = Promise.resolve()
   #operations = 0
@@ -72,7 +72,7 @@ export class StateKeeper {
     const result = this.#lastOperation.then(async () => {
       const isReady = host.isMetadataCurrent || (await host.metadata.caughtUp())
       if (isReady && !this.#isStopped) return operation()
-      return new GroupError(host.shard.unavailable || ErrorCode.COORDINATOR_NOT_AVAILABLE)
+      return new GroupError(host.coordinatorPartition.unavailable || ErrorCode.COORDINATOR_NOT_AVAILABLE)
     })
     // The caller gets the rejection.
     this.#lastOperation = Promise.allSettled([result])
@@ -149,8 +149,8 @@ export class StateKeeper {
   #uninitialized(): NamedPartitions[] {
     const group = this.#group
     const { initializingTopics, initializedTopics } = group.statePartitions
-    const subscribed = [...group.subscribedTopics()].flatMap((name) => wholeTopic(group, name))
-    return unitePartitions(initializingTopics, subtractPartitions(subscribed, initializedTopics))
+    const subscribed = [...group.subscribedTopics()].flatMap((name) => allPartitionsOfTopic(group, name))
+    return unionOfPartitions(initializingTopics, subtractPartitions(subscribed, initializedTopics))
   }
 
   /** Only current metadata proves that a topic was deleted. */

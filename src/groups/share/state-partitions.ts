@@ -8,7 +8,7 @@
 import { assert } from '../../base/assert.ts'
 import type { ValueOf } from '../../protocol/message.ts'
 import type { shareGroupStatePartitionMetadataValue } from '../../protocol/persisted/share-group.ts'
-import { lookupOf } from '../heartbeat/assignment.ts'
+import { assignmentPredicate } from '../heartbeat/assignment.ts'
 
 export type StatePartitions = ValueOf<typeof shareGroupStatePartitionMetadataValue>
 export type NamedPartitions = StatePartitions['initializedTopics'][number]
@@ -22,7 +22,7 @@ export const NO_STATE_PARTITIONS: StatePartitions = {
 
 /** Asserts that each partition is in at most one stage. */
 export function assertDisjoint(state: StatePartitions): void {
-  const isInitialized = lookupOf(state.initializedTopics)
+  const isInitialized = assignmentPredicate(state.initializedTopics)
   const isTwice = state.initializingTopics.some(({ topicId, partitions }) =>
     partitions.some((partition) => isInitialized(topicId, partition)),
   )
@@ -35,14 +35,14 @@ export function assertDisjoint(state: StatePartitions): void {
 /** Marks partitions as initializing, except those already initialized, because a reset replaces their state in one step. */
 export function withInitializing(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
   const added = subtractPartitions(topics, state.initializedTopics)
-  return { ...state, initializingTopics: unitePartitions(state.initializingTopics, added) }
+  return { ...state, initializingTopics: unionOfPartitions(state.initializingTopics, added) }
 }
 
 export function withInitialized(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
   return {
     ...state,
     initializingTopics: subtractPartitions(state.initializingTopics, topics),
-    initializedTopics: unitePartitions(state.initializedTopics, topics),
+    initializedTopics: unionOfPartitions(state.initializedTopics, topics),
   }
 }
 
@@ -67,7 +67,7 @@ export function topicsWithState(state: StatePartitions): NamedTopic[] {
   return [...state.initializingTopics, ...state.initializedTopics, ...state.deletingTopics]
 }
 
-export function unitePartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
+export function unionOfPartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
   const united = new Map(a.map((topic) => [topic.topicId, topic]))
   for (const { topicId, topicName, partitions } of b) {
     const all = new Set([...(united.get(topicId)?.partitions ?? []), ...partitions])

@@ -1,5 +1,5 @@
-// The steps by which the group coordinator changes a share group's state in the share coordinator. `StateKeeper` runs them one at a
-// time.
+// The steps by which the group coordinator changes a share group's state in the share coordinator. `ShareStateReconciler` runs them one at
+// a time.
 //
 // Every call to the share coordinator carries a group epoch that was committed for this call alone. A deposed group coordinator
 // therefore can't start a call, and a delayed call is fenced by the state epoch of any later one. Each call also identifies the state
@@ -9,7 +9,7 @@ import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareStatePort, ShareStateResult, ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
-import { lookupOf } from '../heartbeat/assignment.ts'
+import { assignmentPredicate } from '../heartbeat/assignment.ts'
 import type { ShareGroup } from './share-group.ts'
 import {
   type NamedPartitions,
@@ -23,7 +23,7 @@ import {
 /** Errors by topic id. A topic without an entry succeeded. */
 export type TopicErrors = ReadonlyMap<string, GroupError>
 
-export interface Initialization {
+export interface ShareStateInitialization {
   readonly topics: readonly NamedPartitions[]
   readonly startOffsetOf: (partition: ShareTopicPartition) => number
   /** True for a reset. If false, state written by an interrupted attempt is kept, because that attempt may have been a reset. */
@@ -35,14 +35,14 @@ export interface Initialization {
 /** Returns per-topic errors, or a GroupError if the group coordinator rejected the operation or failed (outcome unknown). */
 export async function initializeState(
   group: ShareGroup,
-  { topics: wanted, startOffsetOf, replaces, refusal }: Initialization,
+  { topics: wanted, startOffsetOf, replaces, refusal }: ShareStateInitialization,
 ): Promise<TopicErrors | GroupError> {
   const port = portOf(group)
   const summaries = await port.summarize(group.groupId, partitionsOf(wanted))
   const errors = errorsOf(summaries)
   const topics = wanted.filter(({ topicId }) => !errors.has(topicId))
   if (topics.length === 0) return errors
-  const wasBegun = lookupOf(group.statePartitions.initializingTopics)
+  const wasBegun = assignmentPredicate(group.statePartitions.initializingTopics)
   const stateEpoch = await writeToGroup(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
@@ -77,7 +77,7 @@ export async function deleteState(
   // The share coordinator removes the state of deleted topics by itself.
   const existing = [...new Set(wanted.map(({ topicId }) => topicId))].flatMap((topicId) => {
     const name = group.host.metadata.topicName(topicId)
-    return name === undefined ? [] : wholeTopic(group, name)
+    return name === undefined ? [] : allPartitionsOfTopic(group, name)
   })
   const summaries = existing.length === 0 ? [] : await port.summarize(group.groupId, partitionsOf(existing))
   const errors = errorsOf(summaries)
@@ -105,7 +105,7 @@ export async function deleteState(
 }
 
 /** Returns all partitions of the topic as a one-element list, or an empty list if the topic does not exist. */
-export function wholeTopic({ host }: ShareGroup, topicName: string): NamedPartitions[] {
+export function allPartitionsOfTopic({ host }: ShareGroup, topicName: string): NamedPartitions[] {
   const length = host.metadata.partitionCount(topicName)
   if (length === undefined) return []
   const partitions = Array.from({ length }, (_, partition) => partition)

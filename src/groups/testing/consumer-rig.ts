@@ -27,10 +27,10 @@ export class ConsumerRig extends GroupRig {
   beat(input: HeartbeatInput, version = 1) {
     const request = { groupId: 'g', memberId: 'a', memberEpoch: 0, ...input }
     return this.call(consumerGroupHeartbeat, version, request, async (decoded, context) => {
-      const { shard, errorCode } = this.coordinator.route(decoded.groupId)
-      if (shard === undefined) return { errorCode }
+      const { coordinatorPartition: offsetsPartition, errorCode } = this.coordinator.route(decoded.groupId)
+      if (offsetsPartition === undefined) return { errorCode }
       const { matcher, mayDescribe } = this
-      return consumerHeartbeat(shard.host, decoded, { ...context, matcher, mayDescribe })
+      return consumerHeartbeat(offsetsPartition.host, decoded, { ...context, matcher, mayDescribe })
     })
   }
 

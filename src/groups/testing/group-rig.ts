@@ -7,7 +7,7 @@ import { asLogId } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { errorName } from '../../protocol/error-codes.ts'
-import { join, type MessageFormat, type RequestInputOf } from '../../protocol/message.ts'
+import { concatChunks, type MessageFormat, type RequestInputOf } from '../../protocol/message.ts'
 import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
 import { describeGroups } from '../../protocol/messages/describe-groups.ts'
 import { heartbeat } from '../../protocol/messages/heartbeat.ts'
@@ -136,10 +136,10 @@ export class GroupRig {
     input: RequestInput,
     handle: (request: Request, context: GroupRequestContext) => Promise<ResponseInput>,
   ): Promise<Response> {
-    const request = api.request.decode(join(api.request.encode(input, apiVersion)), apiVersion)
+    const request = api.request.decode(concatChunks(api.request.encode(input, apiVersion)), apiVersion)
     const context = { clientId: this.clientId, clientHost: '/127.0.0.1', apiVersion }
     const response = await handle(request, context)
-    return api.response.decode(join(api.response.encode(response, apiVersion)), apiVersion)
+    return api.response.decode(concatChunks(api.response.encode(response, apiVersion)), apiVersion)
   }
 
   join(input: Partial<RequestInputOf<typeof joinGroup>>, version = 9) {
@@ -236,7 +236,7 @@ export class GroupRig {
   }
 
   /** Requests a member id and joins with it (KIP-394). Resolves when the generation is formed. */
-  async enter(input: Partial<RequestInputOf<typeof joinGroup>> = {}) {
+  async joinWithNewId(input: Partial<RequestInputOf<typeof joinGroup>> = {}) {
     const { memberId } = await this.join(input)
     return this.join({ ...input, memberId })
   }

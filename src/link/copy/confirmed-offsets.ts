@@ -1,11 +1,11 @@
 // Group offsets are read by topic name, so they are valid only once a later fetch confirms that the source's log still continues the
 // copy. A slow fetch may take many rounds, so each partition keeps the offsets that await confirmation.
 
-import type { CommittedOfGroup } from '../../client/admin/all-offsets.ts'
-import { keyOf } from '../../client/partition-offsets.ts'
+import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
+import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 
-type Offset = CommittedOfGroup['topics'][number]['partitions'][number]
+type Offset = GroupCommittedOffsets['topics'][number]['partitions'][number]
 
 interface Reading {
   /** When the read finished, on the monotonic clock. */
@@ -19,18 +19,18 @@ export class ConfirmedOffsets {
 
   /** Adds newly read offsets. Returns the groups with the newest confirmed offsets for each partition. */
   take(
-    committed: readonly CommittedOfGroup[],
+    committed: readonly GroupCommittedOffsets[],
     readMs: number,
     partitions: readonly PartitionCopy[],
-  ): CommittedOfGroup[] {
+  ): GroupCommittedOffsets[] {
     const all = committed.flatMap(({ group, topics }) =>
       topics.flatMap(({ name: topic, partitions: some }) =>
-        some.map((offset) => ({ group, offset, key: keyOf({ topic, partition: offset.partition }) })),
+        some.map((offset) => ({ group, offset, key: clientPartitionKey({ topic, partition: offset.partition }) })),
       ),
     )
     const byPartition = Map.groupBy(all, ({ key }) => key)
     const usable = partitions.flatMap((copy) => {
-      const fresh = { readMs, offsets: byPartition.get(keyOf(copy)) ?? [] }
+      const fresh = { readMs, offsets: byPartition.get(clientPartitionKey(copy)) ?? [] }
       const offsets = this.#advance(copy, fresh)?.offsets ?? []
       return offsets.map(({ group, offset }) => ({ group, name: copy.topic, partitions: [offset] }))
     })

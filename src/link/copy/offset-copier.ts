@@ -2,12 +2,12 @@
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
-import type { CommittedOfGroup } from '../../client/admin/all-offsets.ts'
+import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { RequestLane } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
-import { keyOf } from '../../client/partition-offsets.ts'
+import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
@@ -91,17 +91,17 @@ export class OffsetCopier {
    * block the others. Throws RequestError.
    */
   async copy(
-    committed: readonly CommittedOfGroup[],
+    committed: readonly GroupCommittedOffsets[],
     partitions: readonly PartitionCopy[],
     timeoutMs: number,
   ): Promise<void> {
     assert(!this.#isCopying, "two rounds of a link's group offsets overlap")
     const { destination, includesGroup } = this.#options
-    const copies = new Map(partitions.map((copy) => [keyOf(copy), copy]))
+    const copies = new Map(partitions.map((copy) => [clientPartitionKey(copy), copy]))
     const work = committed.flatMap((of, i) => {
       const offsets = of.topics.flatMap(({ name: topic, partitions: some }) =>
         some.flatMap(({ partition, offset, metadata }) => {
-          const copy = copies.get(keyOf({ topic, partition }))
+          const copy = copies.get(clientPartitionKey({ topic, partition }))
           return copy === undefined ? [] : [{ copy, offset, metadata }]
         }),
       )
@@ -143,7 +143,7 @@ export class OffsetCopier {
   }
 
   async #copyGroup(
-    of: CommittedOfGroup,
+    of: GroupCommittedOffsets,
     group: GroupCopy,
     offsets: readonly CopiedOffset[],
     timeoutMs: number,
@@ -160,7 +160,7 @@ export class OffsetCopier {
       if (of.isShareGroup && due.length > 0) {
         const current = await this.#startOffsets(of.group, group, timeoutMs)
         due = due.filter((one) => {
-          const here = current.get(keyOf(one.copy)) ?? -1
+          const here = current.get(clientPartitionKey(one.copy)) ?? -1
           const isAhead = here > one.offset && here !== group.written.get(one.copy)?.offset
           if (isAhead) errors.add(ErrorCode.OFFSET_OUT_OF_RANGE)
           if (here === one.offset) group.written.set(one.copy, { ...one, atMs })
@@ -193,13 +193,13 @@ export class OffsetCopier {
     timeoutMs: number,
   ): Promise<boolean> {
     const found = await fetchCommitted(coordinator, groupId, null, timeoutMs)
-    const here = new Map(found.map((one) => [keyOf(one), one.offset]))
-    return offsets.some(({ copy, offset }) => (here.get(keyOf(copy)) ?? -1) < offset)
+    const here = new Map(found.map((one) => [clientPartitionKey(one), one.offset]))
+    return offsets.some(({ copy, offset }) => (here.get(clientPartitionKey(copy)) ?? -1) < offset)
   }
 
   /**
-   * Returns the share group's start offsets by `keyOf`. A share group does not record who set an offset, so the link compares before
-   * it writes.
+   * Returns the share group's start offsets by `clientPartitionKey`. A share group does not record who set an offset, so the link compares
+   * before it writes.
    */
   async #startOffsets(
     groupId: string,
@@ -208,7 +208,7 @@ export class OffsetCopier {
   ): Promise<Map<string, number | null>> {
     try {
       const found = await coordinator.call({ timeoutMs }, (to) => shareOffsetsAt(to, groupId))
-      return new Map(found.map((one) => [keyOf(one), one.startOffset]))
+      return new Map(found.map((one) => [clientPartitionKey(one), one.startOffset]))
     } catch (error) {
       if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return new Map()
       throw error
@@ -217,7 +217,7 @@ export class OffsetCopier {
 
   /** Returns an error code for each offset. */
   #commit(
-    { group: groupId, isShareGroup }: CommittedOfGroup,
+    { group: groupId, isShareGroup }: GroupCommittedOffsets,
     { coordinator }: GroupCopy,
     some: readonly CopiedOffset[],
     timeoutMs: number,

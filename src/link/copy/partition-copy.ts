@@ -1,14 +1,19 @@
 // The copy state of one partition in one link generation: what to fetch next, what to write next, and the progress so far.
 
-import type { Followed } from '../../backup/node-reader.ts'
+import type { FetchablePartition } from '../../backup/node-reader.ts'
 import { assert } from '../../base/assert.ts'
 import { Level } from '../../base/format-level.ts'
 import { cutToLength } from '../../base/link-report.ts'
-import { isStoppedForGood, type PartitionLink, STOP_REASON_LENGTH_MAX, WAITING } from '../../base/topic-link.ts'
-import type { FetchedPlace, FetchPlace } from '../../client/consumer/fetch-session.ts'
+import {
+  isLinkStoppedPermanently,
+  type PartitionLink,
+  STOP_REASON_LENGTH_MAX,
+  TRANSIENT_STOP_PREFIX,
+} from '../../base/topic-link.ts'
+import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
-import type { CutBatches } from '../../restore/batch-cut.ts'
-import type { Sendable } from '../../restore/record-sender.ts'
+import type { BatchesToWrite } from '../../restore/batch-cut.ts'
+import type { SendablePartition } from '../../restore/record-sender.ts'
 import { SourceCursor } from './source-cursor.ts'
 import type { TopicCopy } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
@@ -18,7 +23,7 @@ export const STOPPED_ADVICE =
 const GOALS_MAX = 16
 
 /** Times are on the monotonic clock. */
-export class PartitionCopy implements Followed, Sendable {
+export class PartitionCopy implements FetchablePartition, SendablePartition {
   readonly owner: TopicCopy
   readonly topic: string
   /** The topic's id in the source. */
@@ -55,7 +60,7 @@ export class PartitionCopy implements Followed, Sendable {
     this.partition = before.index
     this.name = `${this.topic}-${this.partition}`
     this.#before = before
-    this.#stopped = isStoppedForGood(before) ? before.stopped : null
+    this.#stopped = isLinkStoppedPermanently(before) ? before.stopped : null
     this.queue = new WriteQueue(before.end, before)
     this.cursor = new SourceCursor(this.queue, this.topicId)
   }
@@ -77,7 +82,8 @@ export class PartitionCopy implements Followed, Sendable {
 
   get state(): PartitionLink {
     const { delay } = this
-    const stopped = this.#stopped ?? (delay === undefined ? null : cutToLength(WAITING + delay, STOP_REASON_LENGTH_MAX))
+    const stopped =
+      this.#stopped ?? (delay === undefined ? null : cutToLength(TRANSIENT_STOP_PREFIX + delay, STOP_REASON_LENGTH_MAX))
     if (!this.isOpen) return { ...this.#before, stopped }
     const { end, epochsToStore: epochs, anchor } = this.queue
     const isKnown = this.confirmedMs > -Infinity
@@ -106,14 +112,14 @@ export class PartitionCopy implements Followed, Sendable {
     this.#stopped ??= `${reason}. ${STOPPED_ADVICE}`
   }
 
-  place(leaderEpoch: number): FetchPlace {
+  place(leaderEpoch: number): SessionFetchPosition {
     const { topic, topicId, partition } = this
     const { offset, lastEpoch } = this.cursor.position
     return { topic, topicId, partition, offset, lastEpoch, leaderEpoch }
   }
 
   /** Throws BadBatchError. */
-  take(fetched: FetchedPlace, askedMs: number): void {
+  take(fetched: SessionFetchResult, askedMs: number): void {
     const { cursor, owner } = this
     const nowMs = owner.clock.monotonicMs()
     assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
@@ -137,7 +143,7 @@ export class PartitionCopy implements Followed, Sendable {
     return this.#failingSinceMs
   }
 
-  cut(bytesMax: number): CutBatches {
+  cut(bytesMax: number): BatchesToWrite {
     if (!this.isOpen) return { from: 0, to: 0, parts: [] }
     // A leader of an earlier version would crash on a wider timestamp.
     const isWide = this.owner.level.has(Level.WIDE_BATCH_HEADERS)

@@ -5,13 +5,13 @@ import { Condition } from '../../env/condition.ts'
 import { assert } from '../../base/assert.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
-import type { FetchedPlace } from '../../client/consumer/fetch-session.ts'
+import type { SessionFetchResult } from '../../client/consumer/fetch-session.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { writeLinked } from '../../protocol/messages/link.ts'
 import { BadBatchError } from '../../records/read.ts'
-import { RecordSender, type CutWrites } from '../../restore/record-sender.ts'
+import { RecordSender, type PartitionWrites } from '../../restore/record-sender.ts'
 import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import { PartitionHealth } from './partition-health.ts'
@@ -51,7 +51,7 @@ export class RecordCopier {
   readonly #follower: ClusterFollower<PartitionCopy>
   readonly #sender: RecordSender<PartitionCopy, Result>
   readonly #quietLog: QuietLog
-  readonly #room = new Condition()
+  readonly #queueSpace = new Condition()
   readonly #health: PartitionHealth
   readonly #fetchSize: TransferSize
   readonly #writeSize = new TransferSize(2 * PARTITION_BYTES)
@@ -62,7 +62,7 @@ export class RecordCopier {
   /** Requests in flight that carry records of partitions whose last write succeeded. */
   #writes = 0
   /** The monotonic time at which the bytes fetched so far are within the rate limit again. */
-  #paidUntilMs = -Infinity
+  #throttledUntilMs = -Infinity
   #isClosed = false
 
   constructor(options: LinkOptions, events: CopierEvents) {
@@ -92,7 +92,7 @@ export class RecordCopier {
         },
         partitionBytesMax: PARTITION_BYTES,
       },
-      room: () => this.#untilRoom(),
+      room: () => this.#untilQueueSpace(),
       take: (partition, fetched, askedMs) => this.#take(partition, fetched, askedMs),
       outOfRange: (partition, leader) => {
         const isDecided = partition.cursor.outOfRange(leader, this.#nowMs)
@@ -124,7 +124,7 @@ export class RecordCopier {
   checkPartitions(): void {
     const nowMs = this.#nowMs
     this.#limitParked()
-    const isThrottled = !this.#hasRoom || this.#paidUntilMs > nowMs
+    const isThrottled = !this.#hasQueueSpace || this.#throttledUntilMs > nowMs
     for (const partition of this.partitions) {
       const before = partition.delay
       if (this.#health.isWriteFailing(partition, nowMs)) this.#park(partition)
@@ -157,7 +157,7 @@ export class RecordCopier {
       if (!this.#parked.delete(partition)) this.#queuedBytes -= partition.queue.bytes
     }
     assert(this.#queuedBytes >= 0, 'a link has released more bytes than it queued')
-    this.#room.wake()
+    this.#queueSpace.wake()
   }
 
   stop(partition: PartitionCopy, reason: string): void {
@@ -189,14 +189,14 @@ export class RecordCopier {
     this.#isClosed = true
     this.#follower.close()
     this.#sender.close()
-    this.#room.wake()
+    this.#queueSpace.wake()
   }
 
   get #nowMs(): number {
     return this.#options.source.env.clock.monotonicMs()
   }
 
-  get #hasRoom(): boolean {
+  get #hasQueueSpace(): boolean {
     return this.#queuedBytes < QUEUED_BYTES_MAX && !this.#isParkedFull
   }
 
@@ -204,16 +204,16 @@ export class RecordCopier {
     return queuedBytesOf([...this.#parked]) > (this.#options.parkedBytesMax ?? PARKED_BYTES_MAX)
   }
 
-  async #untilRoom(): Promise<void> {
-    await this.#room.until(() => this.#isClosed || this.#hasRoom)
-    const debtMs = this.#paidUntilMs - this.#nowMs
-    if (debtMs > 0) await this.#room.until(() => this.#isClosed, debtMs, this.#options.source.env)
+  async #untilQueueSpace(): Promise<void> {
+    await this.#queueSpace.until(() => this.#isClosed || this.#hasQueueSpace)
+    const debtMs = this.#throttledUntilMs - this.#nowMs
+    if (debtMs > 0) await this.#queueSpace.until(() => this.#isClosed, debtMs, this.#options.source.env)
   }
 
-  #take(partition: PartitionCopy, fetched: FetchedPlace, askedMs: number): void {
+  #take(partition: PartitionCopy, fetched: SessionFetchResult, askedMs: number): void {
     const { bytesPerSecondMax = Infinity } = this.#options
     const costMs = (1000 * fetched.bytes.length) / bytesPerSecondMax
-    this.#paidUntilMs = Math.max(this.#paidUntilMs, this.#nowMs - FETCH_WAIT_MS) + costMs
+    this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.#nowMs - FETCH_WAIT_MS) + costMs
     const before = partition.queue.bytes
     this.#fetchSize.observe(fetched.bytes.length, askedMs, this.#nowMs)
     try {
@@ -231,7 +231,7 @@ export class RecordCopier {
     this.#parked.add(partition)
     this.#follower.remove(partition)
     this.#queuedBytes -= partition.queue.bytes
-    this.#room.wake()
+    this.#queueSpace.wake()
   }
 
   #resume(partition: PartitionCopy): void {
@@ -254,7 +254,7 @@ export class RecordCopier {
     if (largest !== undefined) this.drop(largest[0])
   }
 
-  async #write(connection: BrokerConnection, sent: CutWrites<PartitionCopy>): Promise<readonly Result[]> {
+  async #write(connection: BrokerConnection, sent: PartitionWrites<PartitionCopy>): Promise<readonly Result[]> {
     const weight = Number(sent.some(([partition, { parts }]) => parts.length > 0 && !this.#parked.has(partition)))
     this.#writes += weight
     const sentMs = this.#nowMs
@@ -284,7 +284,7 @@ export class RecordCopier {
     this.copied.bytes += bytes
     this.copied.records += records
     this.#queuedBytes += partition.queue.bytes - before
-    this.#room.wake()
+    this.#queueSpace.wake()
     this.wake(partition)
     return true
   }
@@ -304,7 +304,7 @@ export class RecordCopier {
   }
 }
 
-async function write(connection: BrokerConnection, sent: CutWrites<PartitionCopy>): Promise<readonly Result[]> {
+async function write(connection: BrokerConnection, sent: PartitionWrites<PartitionCopy>): Promise<readonly Result[]> {
   const writes = sent.map(([{ owner, partition, sourceLogStart }, { from, parts }]) => ({
     topicId: owner.link.topicId,
     generation: owner.link.generation,

@@ -5,7 +5,7 @@
 // that it has already copied (the anchor) and compares it.
 
 import type { BatchAnchor } from '../../base/topic-link.ts'
-import type { FetchedPlace, FetchPlace } from '../../client/consumer/fetch-session.ts'
+import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
 import { COPIED_OFFSET_MAX } from '../../records/copied-batches.ts'
@@ -21,7 +21,7 @@ const NO_BYTES = new Uint8Array(0)
 
 const BEYOND_LIMIT = "the source's log starts beyond offset 2^52, the highest that can be copied"
 
-export const COMPACTED_UNREAD =
+export const MISSED_TOMBSTONES_MESSAGE =
   'the link lagged by more than delete.retention.ms, so the copy may lack tombstones and transaction markers'
 
 /** Times are on the monotonic clock. */
@@ -51,7 +51,7 @@ export class SourceCursor {
     this.#verifying = queue.anchor
   }
 
-  get position(): Pick<FetchPlace, 'offset' | 'lastEpoch'> {
+  get position(): Pick<SessionFetchPosition, 'offset' | 'lastEpoch'> {
     const offset = this.#verifying?.offset ?? this.#skipTo
     if (offset !== undefined) return { offset, lastEpoch: -1 }
     return { offset: this.#queue.next, lastEpoch: this.#queue.lastEpoch }
@@ -71,7 +71,7 @@ export class SourceCursor {
   }
 
   /** Handles a fetch response. The result means the same as that of `idle`. Throws BadBatchError. */
-  take(fetched: FetchedPlace, nowMs: number): boolean {
+  take(fetched: SessionFetchResult, nowMs: number): boolean {
     if (fetched.isOther) {
       const from = Math.min(fetched.divergesAt ?? Infinity, this.#queue.next)
       this.#diverge(
@@ -123,7 +123,7 @@ export class SourceCursor {
     this.problem = problem
   }
 
-  #verify({ bytes, highWatermark }: FetchedPlace, anchor: BatchAnchor): void {
+  #verify({ bytes, highWatermark }: SessionFetchResult, anchor: BatchAnchor): void {
     if (bytes.length < BATCH_HEADER_BYTES) {
       // With a higher watermark, the response merely had no space for this partition. A log that is too short fails the next fetch.
       if (highWatermark <= anchor.offset) this.#endVerification()
@@ -141,7 +141,7 @@ export class SourceCursor {
     this.#heardMs = Infinity
   }
 
-  #enqueue({ bytes, logStart, highWatermark }: FetchedPlace): boolean {
+  #enqueue({ bytes, logStart, highWatermark }: SessionFetchResult): boolean {
     const queue = this.#queue
     const { next } = queue
     const skipTo = this.#skipTo
@@ -156,7 +156,7 @@ export class SourceCursor {
       this.isOverdue && next > 0 && skipTo === undefined && next + present < (runs.at(-1)?.to ?? next)
     // If an abort marker was missed, its producer's next marker would commit the aborted records.
     if (this.mayLackTombstones && runs.some((run) => hasTransactionalBatch(run.bytes))) {
-      this.problem = COMPACTED_UNREAD
+      this.problem = MISSED_TOMBSTONES_MESSAGE
       return false
     }
     this.problem = problem

@@ -1,13 +1,13 @@
 // Reads the offsets of all groups in the source, for commands that need a complete list.
 
-import { allCommitted, type CommittedOfGroup } from '../../client/admin/all-offsets.ts'
+import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retrying } from '../../client/retrying.ts'
 import { unreadableReason } from './offset-copier.ts'
 
 export interface SourceGroups {
-  readonly committed: CommittedOfGroup[]
+  readonly committed: GroupCommittedOffsets[]
   /** Why each unreadable group could not be read, by group id. */
   readonly unreadable: ReadonlyMap<string, string>
 }
@@ -18,7 +18,7 @@ export async function readAllGroups(source: Cluster, { requireStable = false } =
   const attempt = async (): Promise<SourceGroups> => {
     const failures = new Map<string | null, unknown>()
     partial = undefined
-    const committed = await allCommitted(source, {
+    const committed = await fetchAllGroupOffsets(source, {
       requireStable,
       onFailure: (group, error) => failures.set(group, error),
     })

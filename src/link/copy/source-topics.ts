@@ -44,7 +44,10 @@ export async function readSourceTopics(
 }
 
 /** Lists the selected topics, waiting up to `ELECTION_MS` for all their partitions to have leaders. Throws KafkaError, RequestError. */
-export function listLedTopics(source: Cluster, includesTopic: (name: string) => boolean): Promise<TopicInfo[]> {
+export function listTopicsAwaitingLeaders(
+  source: Cluster,
+  includesTopic: (name: string) => boolean,
+): Promise<TopicInfo[]> {
   const delay = { firstMs: 100, maxMs: 1_000, jitter: narrowJitter(source.env.random) }
   const isLed = ({ errorCode, partitions }: TopicInfo): boolean =>
     !isRetriable(errorCode) && partitions.every(({ leader }) => leader >= 0)

@@ -5,7 +5,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
-import { alterLinks, type AskedChange } from '../link-state.ts'
+import { alterLinks, type LinkChangeRequest } from '../link-state.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import type { RecordCopier } from './record-copier.ts'
 import type { TopicCopy } from './topic-copy.ts'
@@ -39,7 +39,7 @@ export class LinkStateWriter {
 
   /** Stores the progress of all claimed topics and renews their lease. A lease of 0 releases them. */
   report(leaseMs = this.leaseMs): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       const topics = [...this.#copier.topics.values()]
       const reports = topics.map(({ partitions }) =>
         partitions.map((partition) => {
@@ -75,9 +75,9 @@ export class LinkStateWriter {
 
   /** Updates partition counts and configs. Returns the errors by topic name. */
   update(
-    updates: ReadonlyMap<TopicCopy, Pick<AskedChange, 'partitionCount' | 'configs'>>,
+    updates: ReadonlyMap<TopicCopy, Pick<LinkChangeRequest, 'partitionCount' | 'configs'>>,
   ): Promise<Map<string, KafkaError>> {
-    return this.#inTurn(() =>
+    return this.#serialized(() =>
       this.#send([...updates.keys()], (topic) => ({ ...topic.nextChange(LinkAction.update), ...updates.get(topic) })),
     )
   }
@@ -85,7 +85,7 @@ export class LinkStateWriter {
   /** Drops the topics that are fenced, and returns the other refusals. */
   async #send(
     topics: readonly TopicCopy[],
-    changeOf: (topic: TopicCopy, index: number) => AskedChange,
+    changeOf: (topic: TopicCopy, index: number) => LinkChangeRequest,
   ): Promise<Map<string, KafkaError>> {
     const refusals = await alterLinks(this.#destination, topics.map(changeOf))
     for (const topic of topics) {
@@ -97,7 +97,7 @@ export class LinkStateWriter {
   }
 
   /** Serializes requests, because the controller rejects a change that a later one has overtaken. */
-  #inTurn<T>(action: () => Promise<T>): Promise<T> {
+  #serialized<T>(action: () => Promise<T>): Promise<T> {
     const result = this.#last.then(action, action)
     this.#last = result
     return result

@@ -1,9 +1,9 @@
 // The copy state of one topic in the generation that this process has claimed.
 
-import { unreportedPartition } from '../../base/topic-link.ts'
+import { initialPartitionLink } from '../../base/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
 import type { DestinationLevel } from '../destination-level.ts'
-import type { AskedChange } from '../link-state.ts'
+import type { LinkChangeRequest } from '../link-state.ts'
 import type { LinkedTopic, TopicPlan } from '../link-types.ts'
 import { PartitionCopy } from './partition-copy.ts'
 
@@ -71,13 +71,13 @@ export class TopicCopy {
   growTo(count: number): PartitionCopy[] {
     const from = this.partitions.length
     for (let index = from; index < count; index++) {
-      this.partitions.push(new PartitionCopy(this, this.link.partitions.get(index) ?? unreportedPartition(index)))
+      this.partitions.push(new PartitionCopy(this, this.link.partitions.get(index) ?? initialPartitionLink(index)))
     }
     return this.partitions.slice(from)
   }
 
   /** The fields that fence and order this generation's next change. */
-  nextChange(action: number): AskedChange {
+  nextChange(action: number): LinkChangeRequest {
     const { name, topicId, generation } = this.link
     return { action, name, topicId, generation, sequence: ++this.#sequence }
   }

@@ -110,7 +110,7 @@ export class TopicDiscovery {
     }
     for (const [name, reason] of source.unreadable) this.#report(name, reason)
     for (const topic of this.#copier.topics.values()) this.#checkIdentity(topic, source.topics.get(topic.link.name))
-    this.#noteTaken(source, links)
+    this.#reportNameConflicts(source, links)
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
     if (added.length > 0) {
@@ -172,7 +172,7 @@ export class TopicDiscovery {
   }
 
   /** Reports name conflicts with topics promoted from another source, which now belong to the destination. */
-  #noteTaken(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): void {
+  #reportNameConflicts(source: SourceTopics, links: ReadonlyMap<string, LinkedTopic>): void {
     for (const { name, phase, sourceClusterId } of links.values()) {
       const isOwn = phase !== LinkPhase.linked && sourceClusterId !== source.clusterId
       if (isOwn && source.topics.has(name)) this.#report(name, EXISTS)

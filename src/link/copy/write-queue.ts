@@ -5,10 +5,10 @@
 
 import { assert } from '../../base/assert.ts'
 import { type BatchAnchor, type PartitionLink, SOURCE_EPOCHS_MAX, type SourceEpoch } from '../../base/topic-link.ts'
-import { BatchCut, type CutBatches, type ReadPiece } from '../../restore/batch-cut.ts'
+import { BatchWriteBuilder, type BatchesToWrite, type BufferedPiece } from '../../restore/batch-cut.ts'
 import type { EpochRun } from './source-batches.ts'
 
-interface Queued extends ReadPiece, Pick<EpochRun, 'records' | 'anchor'> {
+interface Queued extends BufferedPiece, Pick<EpochRun, 'records' | 'anchor'> {
   readonly epoch: SourceEpoch
 }
 
@@ -93,8 +93,8 @@ export class WriteQueue {
     this.#bytes += bytes.length + RUN_OVERHEAD_BYTES
   }
 
-  cut(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): CutBatches {
-    const cut = new BatchCut(this.#end, bytesMax, rewrite)
+  cut(bytesMax: number, rewrite?: (batch: Uint8Array) => Uint8Array): BatchesToWrite {
+    const cut = new BatchWriteBuilder(this.#end, bytesMax, rewrite)
     for (const queued of this.#queue) {
       if (!this.isStored(queued.epoch) || !cut.add(queued)) break
     }

@@ -6,7 +6,7 @@ import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'
 import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
-import { byLeader, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { groupByLeader, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import {
@@ -67,7 +67,7 @@ function fetchAt(
   // The wait gives a broker time to read from tiered storage.
   const options = { ...CONSUMER_DEFAULTS, partitionBytesMax }
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
-    const [node] = (await byLeader(cluster, [wanted])).keys()
+    const [node] = (await groupByLeader(cluster, [wanted])).keys()
     for (;;) {
       const response = await fetchBatches(
         cluster,
@@ -75,7 +75,7 @@ function fetchAt(
         [{ ...wanted, leaderEpoch: -1 }],
         options,
       )
-      const fetched = response.get(keyOf(wanted))
+      const fetched = response.get(clientPartitionKey(wanted))
       // A throttled response is empty, and the connection delays the next request.
       if (fetched === undefined) continue
       const context = `fetch of ${wanted.topic}-${wanted.partition} at offset ${wanted.offset}`

@@ -1,31 +1,31 @@
 // A dry run of a link: reports what it would copy and what would not work in the destination. It writes to neither cluster.
 
 import { Level } from '../../base/format-level.ts'
-import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
+import { isLinked, isLinkStoppedPermanently } from '../../base/topic-link.ts'
 import { createTopic, listTopics } from '../../client/admin/topics.ts'
 import { listUsers } from '../../client/admin/users.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
-import { sizesOf } from '../../client/admin/log-dirs.ts'
-import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
+import { describePartitionSizes } from '../../client/admin/log-dirs.ts'
+import { findOffsets, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { levelOfCluster } from '../../restore/required-level.ts'
 import { readAllGroups } from '../copy/source-groups.ts'
-import { listLedTopics } from '../copy/source-topics.ts'
+import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { COMPLETE_ADVICE, LinkCompletion } from '../link-completion.ts'
 import { describeLinks, readLinkStates } from '../link-state.ts'
 import { LinkError, type TopicPlan } from '../link-types.ts'
 import { readAcls } from '../metadata/acls.ts'
-import type { Clusters, LinkScope } from '../metadata/scope.ts'
+import type { LinkClusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
 import { mapConcurrently, storedBatches } from './batch-reader.ts'
 import { checkCapacity } from './capacity.ts'
 import { unwritableGroups, unwritableTopics } from './permissions.ts'
 
-export interface Finding {
+export interface LinkCheckFinding {
   /** A problem prevents something from being linked. A warning names what will differ in the destination. */
   readonly severity: 'problem' | 'warning'
   readonly topic: string | null
@@ -66,7 +66,7 @@ async function refusalOr<T>(step: Promise<T>, onRefusal: (message: string) => vo
 
 /** The methods add to `findings`, and throw LinkError and the client's errors. */
 export class LinkCheck {
-  readonly findings: Finding[] = []
+  readonly findings: LinkCheckFinding[] = []
   readonly #scope: LinkScope
 
   constructor(scope: LinkScope) {
@@ -75,7 +75,7 @@ export class LinkCheck {
 
   async topics(): Promise<CheckedTopic[]> {
     const { source, destination, includesTopic } = this.#scope
-    const topics = await listLedTopics(source, includesTopic)
+    const topics = await listTopicsAwaitingLeaders(source, includesTopic)
     const existing = await this.#existing(topics)
     if ((await levelOfCluster(destination)) < Level.LINK) {
       this.problem(
@@ -84,7 +84,7 @@ export class LinkCheck {
     } else await this.#permissions(topics)
     if (topics.length === 0) this.warn("the source has no matching topic that the link's user may describe")
     const plans = await new TopicPlanner(this.#scope).plan(topics)
-    const sizes = await refusalOr(sizesOf(source, topics.flatMap(availablePartitions)), (why) =>
+    const sizes = await refusalOr(describePartitionSizes(source, topics.flatMap(availablePartitions)), (why) =>
       this.warn(`the sizes are not known: ${why}`),
     )
     const checked = await mapConcurrently(topics, async (info): Promise<CheckedTopic> => {
@@ -113,7 +113,9 @@ export class LinkCheck {
         await refusalOr(trial, (why) => fail(`this cluster refuses it: ${why}`))
       }
       const records = await this.#countRecords(topic, available)
-      const bytes = available.map((one) => sizes?.get(keyOf(one))?.diskBytes ?? NaN).reduce((a, b) => a + b, 0)
+      const bytes = available
+        .map((one) => sizes?.get(clientPartitionKey(one))?.diskBytes ?? NaN)
+        .reduce((a, b) => a + b, 0)
       return { topic, partitions: partitions.length, records, bytes: Number.isNaN(bytes) ? null : bytes, configs }
     })
     this.findings.sort((a, b) => (a.topic ?? '').localeCompare(b.topic ?? ''))
@@ -180,7 +182,8 @@ export class LinkCheck {
         this.warn('already promoted, and no longer copied', name)
       } else {
         for (const state of link.partitions.values())
-          if (isStoppedForGood(state)) this.problem(`partition ${state.index} has stopped: ${state.stopped}`, name)
+          if (isLinkStoppedPermanently(state))
+            this.problem(`partition ${state.index} has stopped: ${state.stopped}`, name)
       }
     }
     return existing
@@ -214,7 +217,7 @@ async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[])
 }
 
 /** Whether the source once took over from the destination, which makes this link a failback. */
-async function isFailBack({ source, destination }: Clusters): Promise<boolean> {
+async function isFailBack({ source, destination }: LinkClusters): Promise<boolean> {
   if ((await source.anyConnection()).versionOf(describeLinksApi) === undefined) return false
   const { clusterId } = await destination.refresh([])
   const links = await describeLinks(source, { includePartitions: false })
@@ -229,7 +232,7 @@ const FAIL_BACK =
  * Returns warnings about users that could authenticate in only one of the clusters. No Kafka API returns passwords, so they are not
  * copied.
  */
-export async function userWarnings({ source, destination }: Clusters): Promise<string[]> {
+export async function userWarnings({ source, destination }: LinkClusters): Promise<string[]> {
   const warnings: string[] = []
   const unknown = (which: string) => (why: string) =>
     void warnings.push(`the users of ${which} are not all known: ${why}`)

@@ -10,7 +10,7 @@ import type { StoredBatch } from './batch-reader.ts'
 
 export type Batches = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
 
-export interface Comparison {
+export interface LogComparison {
   /** The number of records found equal on both sides, excluding transaction markers. */
   readonly records: number
   /** The first difference, or null if there is none. */
@@ -41,7 +41,7 @@ const onlyOn = (isInSource: boolean, offset: number): string =>
 export async function compareLogs(
   open: () => readonly [source: Batches, copy: Batches],
   range: Range,
-): Promise<Comparison> {
+): Promise<LogComparison> {
   const comparer = new Comparer(range)
   const difference =
     (await walk(...open(), comparer, range)) ?? (await lostTombstone(open, comparer.loneTombstones, range))

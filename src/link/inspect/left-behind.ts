@@ -4,31 +4,31 @@ import { isLinked } from '../../base/topic-link.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { listLedTopics } from '../copy/source-topics.ts'
+import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
 import { describeLinks } from '../link-state.ts'
-import type { Obstacle } from '../link-types.ts'
+import type { PromotionObstacle } from '../link-types.ts'
 import type { LinkScope } from '../metadata/scope.ts'
 
-export interface LeftBehind {
+export interface UncopiedSourceData {
   readonly notLinked: readonly string[]
   /** Topics in `notLinked` whose name belongs to a different topic in the destination. */
-  readonly shadowed: readonly Obstacle[]
+  readonly shadowed: readonly PromotionObstacle[]
   /** Records beyond the copies of promoted topics. */
-  readonly late: readonly Obstacle[]
+  readonly late: readonly PromotionObstacle[]
 }
 
 const UNCHECKED = 'it has no leader in the source, so late writes are not known'
 
-export const lateText = (copiedEnd: number, sourceEnd: number): string =>
+export const lateWritesMessage = (copiedEnd: number, sourceEnd: number): string =>
   `offsets ${copiedEnd} to ${sourceEnd - 1} are only in the source, written after the promotion or lost in a failover`
 
 /** Throws LinkError and the client's errors. */
-export async function findLeftBehind({
+export async function findUncopiedSourceData({
   source,
   destination,
   includesTopic,
   sourceClusterId,
-}: LinkScope): Promise<LeftBehind> {
+}: LinkScope): Promise<UncopiedSourceData> {
   const existing = new Set((await listTopics(destination)).map(({ name }) => name))
   // Read the links after the topics, so that a topic the link creates in between is not mistaken for an unrelated one.
   const links = new Map((await describeLinks(destination)).map((link) => [link.name, link]))
@@ -37,7 +37,7 @@ export async function findLeftBehind({
     .map(({ name }) => name)
     .filter((name) => links.get(name)?.sourceClusterId !== sourceClusterId)
   const isPromoted = (name: string): boolean => includesTopic(name) && links.has(name) && !isLinked(links.get(name))
-  const led = chosen.some(({ name }) => isPromoted(name)) ? await listLedTopics(source, isPromoted) : []
+  const led = chosen.some(({ name }) => isPromoted(name)) ? await listTopicsAwaitingLeaders(source, isPromoted) : []
   const all = led.flatMap(({ name: topic, topicId, partitions }) => {
     const link = links.get(topic)
     if (link === undefined || isLinked(link) || ![topicId, ZERO_UUID].includes(link.sourceTopicId)) return []
@@ -50,7 +50,7 @@ export async function findLeftBehind({
     }))
   })
   const promoted = all.filter(({ leader }) => leader >= 0)
-  const unknown = all.flatMap(({ topic, partition, leader }): Obstacle[] =>
+  const unknown = all.flatMap(({ topic, partition, leader }): PromotionObstacle[] =>
     leader >= 0 ? [] : [{ kind: 'written', topic, partition, message: UNCHECKED }],
   )
   const ends = await findOffsets(source, promoted)
@@ -61,9 +61,9 @@ export async function findLeftBehind({
       .filter((topic) => existing.has(topic))
       .map((topic) => ({ kind: 'not-linked', topic, partition: null, message })),
     late: promoted
-      .flatMap(({ topic, partition, end }, i): Obstacle[] => {
+      .flatMap(({ topic, partition, end }, i): PromotionObstacle[] => {
         const { offset } = ends[i]!
-        return offset > end ? [{ kind: 'written', topic, partition, message: lateText(end, offset) }] : []
+        return offset > end ? [{ kind: 'written', topic, partition, message: lateWritesMessage(end, offset) }] : []
       })
       .concat(unknown),
   }

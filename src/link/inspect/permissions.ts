@@ -1,6 +1,6 @@
 // Whether the destination would authorize a link's writes. The requests name a topic id that no topic has, so they change nothing.
 
-import { atController } from '../../client/admin/topics.ts'
+import { callController } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -24,7 +24,7 @@ export async function unwritableTopics(destination: Cluster, names: readonly str
 export async function unwritableGroups(destination: Cluster, groupIds: readonly string[]): Promise<string[]> {
   const offsets = [{ topicId: ZERO_UUID, partition: 0, generation: 0, offset: 0, metadata: null }]
   const isDenied = (groupId: string): Promise<boolean> =>
-    atController(destination, true, async (connection) => {
+    callController(destination, true, async (connection) => {
       const { results } = await connection.request(commitLinkedOffsets, () => ({
         groupId,
         isShareGroup: false,

@@ -1,6 +1,6 @@
 // Reads the linked topics from both clusters and compares them. It writes nothing, and may run beside the link.
 
-import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
+import { isLinked, isLinkStoppedPermanently } from '../../base/topic-link.ts'
 import { configsOfTopics } from '../../client/admin/configs.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'
@@ -13,8 +13,8 @@ import type { LinkedTopic } from '../link-types.ts'
 import { isCompacted } from '../metadata/config-translation.ts'
 import type { LinkScope } from '../metadata/scope.ts'
 import { mapConcurrently, storedBatches } from './batch-reader.ts'
-import { compareLogs, type Comparison } from './compare-logs.ts'
-import { lateText } from './left-behind.ts'
+import { compareLogs, type LogComparison } from './compare-logs.ts'
+import { lateWritesMessage } from './left-behind.ts'
 
 export interface VerifiedTopic {
   readonly topic: string
@@ -30,7 +30,7 @@ interface Subject extends TopicPartition {
   readonly isCompacted: boolean
 }
 
-type VerifiedPartition = Comparison & { readonly notCompared: number; readonly late: string | null }
+type VerifiedPartition = LogComparison & { readonly notCompared: number; readonly late: string | null }
 
 /** Retention may overtake a comparison, which then begins again. */
 const ATTEMPTS_MAX = 5
@@ -120,7 +120,7 @@ async function comparePartition({ source, destination }: LinkScope, subject: Sub
   const copiedEnd = isPromoted ? (reported?.copiedEnd ?? 0) : here.end
   const start = Math.max(here.start, there.start)
   const end = Math.min(copiedEnd, here.stable, there.stable)
-  let { records, difference }: Comparison =
+  let { records, difference }: LogComparison =
     start >= end
       ? { records: 0, difference: null }
       : await compareLogs(() => [storedBatches(source, subject, start), storedBatches(destination, subject, start)], {
@@ -137,8 +137,8 @@ async function comparePartition({ source, destination }: LinkScope, subject: Sub
   if (here.stable < copiedEnd && copiedEnd === there.stable && there.stable === there.end) {
     difference ??= `the transaction at offset ${here.stable} is open only here`
   }
-  if (reported !== undefined && isStoppedForGood(reported)) difference ??= reported.stopped
-  const late = isPromoted && copiedEnd < there.end ? lateText(copiedEnd, there.end) : null
+  if (reported !== undefined && isLinkStoppedPermanently(reported)) difference ??= reported.stopped
+  const late = isPromoted && copiedEnd < there.end ? lateWritesMessage(copiedEnd, there.end) : null
   return { records, difference, late, notCompared: Math.max(0, there.end - Math.max(start, end)) }
 }
 

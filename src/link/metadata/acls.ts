@@ -1,7 +1,7 @@
 // Keeps the ACLs that a link created equal to the source's (decision 0053).
 
-import type { LinkProblem, Severity } from '../../base/link-report.ts'
-import { asCreation, asFilter, findAcls } from '../../client/admin/acls.ts'
+import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
+import { toAclCreation, toAclRequestFilter, findAcls } from '../../client/admin/acls.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -9,37 +9,37 @@ import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import {
   type AclBinding,
-  ANYTHING,
-  lengthProblem,
+  ACL_FILTER_ANY,
+  aclLengthProblem,
   PatternType,
   Permission,
-  ruleProblem,
-  ruleText,
-  takesPattern,
-  WILDCARD,
+  aclBindingProblem,
+  formatAclBinding,
+  aclFilterMatchesPattern,
+  ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
-import { ruleHost } from '../../security/rule-host.ts'
+import { normalizeAclHost } from '../../security/rule-host.ts'
 import { LinkError } from '../link-types.ts'
 import { changeInBatches, type SendItems } from './batch-changes.ts'
-import { Ledger } from './ledger.ts'
-import { type LinkScope, needing, PENDING, type SyncOptions, type SyncResult } from './scope.ts'
+import { LinkLedger } from './ledger.ts'
+import { type LinkScope, withAclHint, NOT_YET_COPIED_MESSAGE, type SyncOptions, type SyncResult } from './scope.ts'
 
 const EVERY_ACL = {
-  resourceType: ANYTHING,
+  resourceType: ACL_FILTER_ANY,
   resourceName: null,
-  patternType: ANYTHING,
+  patternType: ACL_FILTER_ANY,
   principal: null,
   host: null,
-  operation: ANYTHING,
-  permission: ANYTHING,
+  operation: ACL_FILTER_ANY,
+  permission: ACL_FILTER_ANY,
 }
 
 /** The ACL's key in the ledger, so its format must not change. */
 const keyOf = (acl: AclBinding): string =>
   JSON.stringify([
     [acl.resourceType, acl.patternType, acl.resourceName],
-    [acl.principal, ruleHost(acl.host), acl.operation, acl.permission],
+    [acl.principal, normalizeAclHost(acl.host), acl.operation, acl.permission],
   ])
 
 const isDeny = ({ permission }: AclBinding): boolean => permission === Permission.deny
@@ -53,13 +53,13 @@ const isWriteFence = (acl: AclBinding): boolean =>
   isOnTopics(acl) &&
   acl.operation === AclOperation.write &&
   acl.principal === 'User:*' &&
-  acl.host === WILDCARD
+  acl.host === ACL_WILDCARD
 
 const isOnOneTopic = (acl: AclBinding): boolean =>
-  isOnTopics(acl) && acl.patternType === PatternType.literal && acl.resourceName !== WILDCARD
+  isOnTopics(acl) && acl.patternType === PatternType.literal && acl.resourceName !== ACL_WILDCARD
 
 const covers = (acl: AclBinding, resourceName: string): boolean =>
-  takesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
+  aclFilterMatchesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
 
 /** Whether some resource matches both ACLs. */
 const overlap = (a: AclBinding, b: AclBinding): boolean =>
@@ -91,14 +91,14 @@ class Differences {
   readonly unenforced: AclBinding[] = []
   refusal: string | undefined
 
-  note(severity: Severity, acl: AclBinding, message: string): void {
-    this.problems.push({ kind: 'acl', severity, name: ruleText(acl), message })
+  note(severity: LinkProblemSeverity, acl: AclBinding, message: string): void {
+    this.problems.push({ kind: 'acl', severity, name: formatAclBinding(acl), message })
   }
 
   failedToRestrict(acl: AclBinding, reason: string): void {
     this.note('error', acl, reason)
     this.unenforced.push(acl)
-    this.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
+    this.refusal ??= `ACL "${formatAclBinding(acl)}": ${reason}`
   }
 
   /** Returns the grants that overlap no failed restriction, and reports the others. */
@@ -119,13 +119,13 @@ const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
 
 /** An ACL that can't be copied holds back only the grants that overlap it. Throws LinkError and the client's errors. */
 export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
-  const source = await needing('Describe on the source cluster', readAcls(scope.source))
+  const source = await withAclHint('Describe on the source cluster', readAcls(scope.source))
   // A source whose authorizer was switched off has not revoked anything.
   if (source === undefined) return { count: 0, problems: [] }
   const differences = new Differences()
   const { problems } = differences
   const wanted = wantedOf(source, scope, differences)
-  const present = await needing('Describe on this cluster', readAcls(scope.destination))
+  const present = await withAclHint('Describe on this cluster', readAcls(scope.destination))
   if (present === undefined) {
     if (wanted.length === 0 && differences.refusal === undefined) return { count: 0, problems }
     throw new LinkError(
@@ -133,7 +133,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
         'set authorizer.class.name here (docs/operations/acls.md)',
     )
   }
-  const ledger = await Ledger.read(scope, 'acl')
+  const ledger = await LinkLedger.read(scope, 'acl')
   const [there, here] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
   const extra = present.filter((acl) => !there.has(keyOf(acl)))
@@ -158,7 +158,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
     for (const acl of changed) if (!there.has(keyOf(acl))) here.delete(keyOf(acl))
     await ledger.keepOnly([...there, ...here])
   } else if (options.namesPending === true) {
-    for (const acl of added) differences.note('warning', acl, PENDING)
+    for (const acl of added) differences.note('warning', acl, NOT_YET_COPIED_MESSAGE)
   } else if (added.length > 0) {
     const max = await aclsMax(scope.destination)
     const message = `this cluster would have ${present.length + added.length} ACLs, and chronik.acls.max is ${max}`
@@ -171,15 +171,18 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
 async function aclsMax(cluster: Cluster): Promise<number> {
   const { controllerId, nodes } = await cluster.refresh([])
   const name = String(controllerId < 0 ? nodes[0]!.id : controllerId)
-  const entries = await needing('DescribeConfigs on this cluster', describeConfig(cluster, { type: 'broker', name }))
+  const entries = await withAclHint(
+    'DescribeConfigs on this cluster',
+    describeConfig(cluster, { type: 'broker', name }),
+  )
   return Number(entries.find((entry) => entry.name === 'chronik.acls.max')?.value ?? Infinity)
 }
 
 const add: SendItems<AclBinding> = async (connection, acls) =>
-  (await connection.request(createAcls, () => ({ creations: acls.map(asCreation) }))).results
+  (await connection.request(createAcls, () => ({ creations: acls.map(toAclCreation) }))).results
 
 const remove: SendItems<AclBinding> = async (connection, acls) =>
-  (await connection.request(deleteAcls, () => ({ filters: acls.map(asFilter) }))).filterResults
+  (await connection.request(deleteAcls, () => ({ filters: acls.map(toAclRequestFilter) }))).filterResults
 
 /** Applies the changes. Returns the ACLs that were added or removed. */
 async function apply(
@@ -188,7 +191,7 @@ async function apply(
   differences: Differences,
 ): Promise<AclBinding[]> {
   const change = async (send: SendItems<AclBinding>, acls: readonly AclBinding[]): Promise<AclBinding[]> => {
-    const refused = await needing('Alter on this cluster', changeInBatches(cluster, acls, send))
+    const refused = await withAclHint('Alter on this cluster', changeInBatches(cluster, acls, send))
     for (const [acl, reason] of refused) {
       if (isDeny(acl) === (send === add)) differences.failedToRestrict(acl, reason)
       else differences.note('error', acl, reason)
@@ -228,7 +231,7 @@ function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, d
     const isException = (): boolean => isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
     if (isOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
     const unmatched = whyMatchesNobody(acl)
-    const problem = ruleProblem(acl) ?? lengthProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
+    const problem = aclBindingProblem(acl) ?? aclLengthProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
     if (problem !== undefined) {
       const reason = `it can't be enforced here: ${problem}`
       if (isDeny(acl)) differences.failedToRestrict(acl, reason)
@@ -244,7 +247,7 @@ function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, d
     const leavesTopicOpen =
       isOnTopics(acl) && !wanted.some((other) => isOnTopics(other) && covers(other, acl.resourceName))
     differences.note('error', acl, reason)
-    if (leavesTopicOpen) differences.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
+    if (leavesTopicOpen) differences.refusal ??= `ACL "${formatAclBinding(acl)}": ${reason}`
   }
   return wanted
 }

@@ -1,6 +1,6 @@
 // Changes many ACLs or quotas in few requests. The cluster's refusal of one item does not affect the others.
 
-import { atController } from '../../client/admin/topics.ts'
+import { callController } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
@@ -25,7 +25,7 @@ export async function changeInBatches<Item>(
   const refused = new Map<Item, string>()
   for (let at = 0; at < items.length; at += ITEMS_AT_ONCE) {
     const some = items.slice(at, at + ITEMS_AT_ONCE)
-    const errors = await atController(cluster, true, async (connection) => {
+    const errors = await callController(cluster, true, async (connection) => {
       const found = (await send(connection, some)).map(({ errorCode, errorMessage }) =>
         errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, 'this cluster refuses it', errorMessage),
       )

@@ -1,15 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultsFrom } from '../../backup/topic-defaults.ts'
+import { topicDefaultsFromBroker } from '../../backup/topic-defaults.ts'
 import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
 import type { ConfigOrigin } from '../../client/admin/configs.ts'
-import { translateConfigs, type Translation } from './config-translation.ts'
+import { translateConfigs, type TranslatedTopicConfigs } from './config-translation.ts'
 
 type Texts = Readonly<Record<string, string>>
 
-function translate(source: ConfigOrigin, configs: Texts, broker: Texts = {}, hasTieredStorage = false): Translation {
+function translate(
+  source: ConfigOrigin,
+  configs: Texts,
+  broker: Texts = {},
+  hasTieredStorage = false,
+): TranslatedTopicConfigs {
   const entries = Object.entries(configs).map(([name, value]) => ({ name, value, source }))
-  const defaults = [{}, broker].map((node) => defaultsFrom(new Map(Object.entries(node)), true))
+  const defaults = [{}, broker].map((node) => topicDefaultsFromBroker(new Map(Object.entries(node)), true))
   const translation = translateConfigs(entries, { defaults, hasTieredStorage })
   if (typeof translation === 'string') throw new Error(translation)
   return translation

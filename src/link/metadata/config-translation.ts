@@ -4,7 +4,7 @@ import type { TopicDefaults } from '../../backup/topic-defaults.ts'
 import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
 import { parseConfig } from '../../base/config/parse.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
-import { definitionOf } from '../../base/config/validate.ts'
+import { configDefinitionOf } from '../../base/config/validate.ts'
 import type { ConfigEntry } from '../../client/admin/configs.ts'
 
 type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>
@@ -15,7 +15,7 @@ export interface DestinationSettings {
   readonly hasTieredStorage: boolean
 }
 
-export interface Translation {
+export interface TranslatedTopicConfigs {
   readonly configs: Readonly<Record<string, string>>
   /** Configs set explicitly in the source that do not apply in the destination, each with the reason. */
   readonly dropped: readonly string[]
@@ -36,7 +36,10 @@ export const isCompacted = (entries: readonly Entry[]): boolean =>
   valueIn(entries, 'cleanup.policy')?.includes('compact') === true
 
 /** `entries` are the topic's effective configs in the source. Returns a string with the reason if the topic cannot be linked. */
-export function translateConfigs(entries: readonly Entry[], destination: DestinationSettings): Translation | string {
+export function translateConfigs(
+  entries: readonly Entry[],
+  destination: DestinationSettings,
+): TranslatedTopicConfigs | string {
   const format = valueIn(entries, 'message.format.version') ?? ''
   if (/^0\.(8|9|10)\./.test(format)) {
     return `message.format.version=${format} is older than 0.11; raise it, and wait until retention has deleted the old records`
@@ -61,7 +64,7 @@ export function translateConfigs(entries: readonly Entry[], destination: Destina
 }
 
 function refusalOf(name: string, value: string): string | undefined {
-  const definition = definitionOf(topicConfigs, name)
+  const definition = configDefinitionOf(topicConfigs, name)
   if (definition === undefined) return 'Chronik has no such config'
   const parsed = parseConfig(name, definition, value, { honoured: false })
   return parsed.ok ? definition.refuse(parsed.value) : parsed.message
@@ -73,7 +76,7 @@ function mustPin({ name, value, source }: Entry, { defaults }: DestinationSettin
   // Kafka's built-in tuning defaults do not override the destination's.
   if (ofNodes.length === 0 && source === 'built in') return false
   if (name === 'min.insync.replicas') return ofNodes.some((here) => Number(value) > Number(here))
-  return [definitionOf(topicConfigs, name)?.defaultText, ...ofNodes].some((here) => here !== value)
+  return [configDefinitionOf(topicConfigs, name)?.defaultText, ...ofNodes].some((here) => here !== value)
 }
 
 function withTimestampLimits(entries: readonly Entry[]): readonly Entry[] {

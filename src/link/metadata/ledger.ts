@@ -10,7 +10,7 @@ import { Producer } from '../../client/producer/producer.ts'
 import { recordsOf } from '../../records/read.ts'
 import { sha256Text } from '../../security/sha256.ts'
 import { storedBatches } from '../inspect/batch-reader.ts'
-import { type LinkScope, needing } from './scope.ts'
+import { type LinkScope, withAclHint } from './scope.ts'
 
 type LedgerKind = 'acl' | 'quota' | 'registry'
 
@@ -20,7 +20,7 @@ const NEEDED_ACL = `Create, Read and Write on the topic ${LINK_LEDGER_TOPIC} of 
 const RECORDS_AT_ONCE = 10_000
 
 /** The methods throw LinkError and the client's errors. */
-export class Ledger {
+export class LinkLedger {
   readonly #cluster: Cluster
   readonly #prefix: string
   readonly #keys = new Set<string>()
@@ -34,9 +34,9 @@ export class Ledger {
   static async read(
     { destination, sourceClusterId }: Pick<LinkScope, 'destination' | 'sourceClusterId'>,
     kind: LedgerKind,
-  ): Promise<Ledger> {
-    const ledger = new Ledger(destination, `${FORMAT_VERSION} ${kind} ${sourceClusterId} `)
-    await needing(NEEDED_ACL, ledger.#load())
+  ): Promise<LinkLedger> {
+    const ledger = new LinkLedger(destination, `${FORMAT_VERSION} ${kind} ${sourceClusterId} `)
+    await withAclHint(NEEDED_ACL, ledger.#load())
     return ledger
   }
 
@@ -87,7 +87,7 @@ export class Ledger {
     if (keys.length === 0) return
     if (!this.#exists) {
       const topic = { name: LINK_LEDGER_TOPIC, partitions: 1, configs: { 'cleanup.policy': 'compact' } }
-      await succeedsUnless('TOPIC_ALREADY_EXISTS', needing(NEEDED_ACL, createTopic(this.#cluster, topic)))
+      await succeedsUnless('TOPIC_ALREADY_EXISTS', withAclHint(NEEDED_ACL, createTopic(this.#cluster, topic)))
       this.#exists = true
     }
     const producer = new Producer(this.#cluster, {

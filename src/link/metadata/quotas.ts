@@ -1,19 +1,19 @@
 // Keeps the client quotas that a link set equal to the source's. A value that an operator set here stays.
 
-import type { LinkProblem, Severity } from '../../base/link-report.ts'
+import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
 import { listQuotas } from '../../client/admin/quotas.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import {
-  quotaAddress,
+  normalizeQuotaAddress,
   type QuotaEntity,
   quotaEntityKey,
   quotaEntityProblem,
   quotaValueProblem,
 } from '../../security/client-quota.ts'
 import { changeInBatches } from './batch-changes.ts'
-import { Ledger } from './ledger.ts'
-import { type LinkScope, needing, PENDING, type SyncOptions, type SyncResult } from './scope.ts'
+import { LinkLedger } from './ledger.ts'
+import { type LinkScope, withAclHint, NOT_YET_COPIED_MESSAGE, type SyncOptions, type SyncResult } from './scope.ts'
 
 interface Quota {
   readonly entity: QuotaEntity
@@ -37,13 +37,13 @@ const problemOf = ({ entity, name, value }: Quota): string | undefined =>
   quotaEntityProblem(partsOf(entity)) ?? quotaValueProblem(entity, name, value)
 
 async function readQuotas(cluster: Cluster, which: string): Promise<Map<string, Quota>> {
-  const listed = await needing(`DescribeConfigs on ${which}`, listQuotas(cluster))
+  const listed = await withAclHint(`DescribeConfigs on ${which}`, listQuotas(cluster))
   const quotas = listed.flatMap(({ entity, values }) =>
     Object.entries(values).map(([name, value]) => {
       const quota = { entity, name, value }
       const { ip } = entity
       return typeof ip === 'string' && problemOf(quota) === undefined
-        ? { ...quota, entity: { ip: quotaAddress(ip) } }
+        ? { ...quota, entity: { ip: normalizeQuotaAddress(ip) } }
         : quota
     }),
   )
@@ -60,9 +60,9 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
   const isFollowed = options.promoted.length === 0
   const source = await readQuotas(scope.source, 'the source cluster')
   const present = await readQuotas(destination, 'this cluster')
-  const ledger = await Ledger.read(scope, 'quota')
+  const ledger = await LinkLedger.read(scope, 'quota')
   const problems: LinkProblem[] = []
-  const note = (severity: Severity, quota: Quota, message: string): void =>
+  const note = (severity: LinkProblemSeverity, quota: Quota, message: string): void =>
     void problems.push({ kind: 'quota', severity, name: textOf(quota), message })
   const changed: Quota[] = []
   for (const [key, quota] of source) {
@@ -73,7 +73,7 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
     else if (here !== undefined && !ledger.has(itemOf(here)))
       note('warning', quota, `not copied: it was set to ${here.value} here`)
     else if (!isFollowed) note('warning', quota, 'not copied: quotas are not followed after a promotion')
-    else if (namesPending) note('warning', quota, PENDING)
+    else if (namesPending) note('warning', quota, NOT_YET_COPIED_MESSAGE)
     else changed.push(quota)
   }
   const leftOut = problems.length
@@ -115,7 +115,7 @@ async function alter(
       }))
       return (await connection.request(alterClientQuotas, () => ({ entries, validateOnly }))).entries
     })
-    for (const [quota, reason] of await needing('AlterConfigs on this cluster', sent)) refused.set(quota, reason)
+    for (const [quota, reason] of await withAclHint('AlterConfigs on this cluster', sent)) refused.set(quota, reason)
   }
   return refused
 }

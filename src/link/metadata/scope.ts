@@ -4,9 +4,9 @@ import type { LinkProblem } from '../../base/link-report.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
 
-export type Clusters = Pick<LinkOptions, 'source' | 'destination'>
+export type LinkClusters = Pick<LinkOptions, 'source' | 'destination'>
 
-export interface LinkScope extends Clusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
+export interface LinkScope extends LinkClusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
   readonly sourceClusterId: string
 }
 
@@ -30,7 +30,7 @@ export interface SyncOptions {
 }
 
 /** Turns a denied request into a LinkError that names the missing ACL. */
-export async function needing<T>(acl: string, request: Promise<T>): Promise<T> {
+export async function withAclHint<T>(acl: string, request: Promise<T>): Promise<T> {
   try {
     return await request
   } catch (error) {
@@ -39,4 +39,5 @@ export async function needing<T>(acl: string, request: Promise<T>): Promise<T> {
   }
 }
 
-export const PENDING = 'not copied, because the link has copied none of this kind; "chronik link start" does'
+export const NOT_YET_COPIED_MESSAGE =
+  'not copied, because the link has copied none of this kind; "chronik link start" does'

@@ -8,17 +8,22 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retrying } from '../../client/retrying.ts'
 import type { TopicPlan } from '../link-types.ts'
-import { type DestinationSettings, usesTiering, translateConfigs, type Translation } from './config-translation.ts'
-import { type Clusters, needing } from './scope.ts'
+import {
+  type DestinationSettings,
+  usesTiering,
+  translateConfigs,
+  type TranslatedTopicConfigs,
+} from './config-translation.ts'
+import { type LinkClusters, withAclHint } from './scope.ts'
 
 /** The defaults come from every node, so they are not read for every plan. */
 const DEFAULTS_REUSE_MS = 60_000
 
 export class TopicPlanner {
-  readonly #clusters: Clusters
+  readonly #clusters: LinkClusters
   #known: { readonly defaults: DestinationSettings['defaults']; readonly untilMs: number } | undefined
 
-  constructor(clusters: Clusters) {
+  constructor(clusters: LinkClusters) {
     this.#clusters = clusters
   }
 
@@ -26,7 +31,9 @@ export class TopicPlanner {
    * Returns a plan for each topic, or a string that says why it cannot be linked. Deleted topics are left out. Throws LinkError,
    * KafkaError, RequestError.
    */
-  async plan(topics: readonly { readonly name: string }[]): Promise<Map<string, (TopicPlan & Translation) | string>> {
+  async plan(
+    topics: readonly { readonly name: string }[],
+  ): Promise<Map<string, (TopicPlan & TranslatedTopicConfigs) | string>> {
     const { source, destination } = this.#clusters
     const described = await configsOfTopics(
       source,
@@ -57,7 +64,7 @@ export class TopicPlanner {
         await Promise.any(asked).catch(() => Promise.all(asked))
         return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
       })
-      const defaults = await needing('DescribeConfigs on this cluster', read)
+      const defaults = await withAclHint('DescribeConfigs on this cluster', read)
       this.#known = { defaults, untilMs: nowMs + DEFAULTS_REUSE_MS }
     }
     return this.#known.defaults

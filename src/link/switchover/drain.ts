@@ -5,7 +5,7 @@ import type { LinkProblem } from '../../base/link-report.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { LinkRun } from '../link-run.ts'
-import { type LinkedTopic, type Obstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
+import { type LinkedTopic, type PromotionObstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
 import { groupsFailure, type SourceSample, stoppedObstacle } from './source-watch.ts'
 
 const POLL_MS = 50
@@ -85,8 +85,8 @@ export class Drain {
     return this.#ended
   }
 
-  #obstacleOf({ topic, partition, offset }: FoundOffset): Obstacle | undefined {
-    const obstacle = (kind: Obstacle['kind'], message: string) => ({ kind, topic, partition, message })
+  #obstacleOf({ topic, partition, offset }: FoundOffset): PromotionObstacle | undefined {
+    const obstacle = (kind: PromotionObstacle['kind'], message: string) => ({ kind, topic, partition, message })
     const copy = this.#run.copier.topics.get(topic)?.partitions[partition]
     const stopped = copy && stoppedObstacle(topic, copy.state)
     if (stopped !== undefined) return stopped

@@ -3,19 +3,19 @@
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
-import { LinkPhase, type PartitionLink, unreportedPartition, WITHOUT_SEALING } from '../../base/topic-link.ts'
+import { LinkPhase, type PartitionLink, initialPartitionLink, QUERY_LOG_END_OFFSET } from '../../base/topic-link.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { byLeader, keyOf } from '../../client/partition-offsets.ts'
+import { groupByLeader, clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'
 import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
-import { alterLinks, type AskedChange, describeLinks } from '../link-state.ts'
-import { isOperatingError, type LinkedTopic, type Promotion } from '../link-types.ts'
+import { alterLinks, type LinkChangeRequest, describeLinks } from '../link-state.ts'
+import { isOperatingError, type LinkedTopic, type PromotionResult } from '../link-types.ts'
 
-export type Released = Pick<Promotion, 'promoted' | 'aborted' | 'unfinished'>
+export type ReleasedTopics = Pick<PromotionResult, 'promoted' | 'aborted' | 'unfinished'>
 
-/** Log end offsets by `keyOf`. */
+/** Log end offsets by `clientPartitionKey`. */
 type LogEnds = Map<string, number>
 
 interface Step {
@@ -41,7 +41,7 @@ const SEAL: Step = {
  * Makes the topics writable. A topic that is rejected or has an unavailable partition does not block the others. Throws LinkError,
  * KafkaError, RequestError.
  */
-export async function releaseTopics(destination: Cluster, chosen: readonly LinkedTopic[]): Promise<Released> {
+export async function releaseTopics(destination: Cluster, chosen: readonly LinkedTopic[]): Promise<ReleasedTopics> {
   const unfinished = new Map<string, string>()
   if (chosen.length === 0) return { promoted: [], aborted: [], unfinished }
   const begun = await change(destination, chosen, unfinished, () => ({ action: LinkAction.beginPromotion }))
@@ -82,7 +82,7 @@ async function runStep(
     const partitions = new Map<number, PartitionLink>()
     const reasons: string[] = []
     for (const before of partitionsOf(topic)) {
-      const key = keyOf({ topic: topic.name, partition: before.index })
+      const key = clientPartitionKey({ topic: topic.name, partition: before.index })
       const [end, code] = [ends.get(key), errors.get(key)]
       if (end !== undefined) partitions.set(before.index, stateAt(end, before))
       else reasons.push(`partition ${before.index}: ${code === undefined ? messageOfError(failure) : errorName(code)}`)
@@ -95,7 +95,7 @@ async function runStep(
 }
 
 function partitionsOf({ partitionCount, partitions }: LinkedTopic): PartitionLink[] {
-  return Array.from({ length: partitionCount }, (_, index) => partitions.get(index) ?? unreportedPartition(index))
+  return Array.from({ length: partitionCount }, (_, index) => partitions.get(index) ?? initialPartitionLink(index))
 }
 
 /** Returns the topics whose change was accepted, and adds the others to `unfinished`. */
@@ -103,7 +103,7 @@ async function change(
   destination: Cluster,
   topics: readonly LinkedTopic[],
   unfinished: Map<string, string>,
-  changeOf: (topic: LinkedTopic) => Pick<AskedChange, 'action' | 'partitions'>,
+  changeOf: (topic: LinkedTopic) => Pick<LinkChangeRequest, 'action' | 'partitions'>,
 ): Promise<LinkedTopic[]> {
   const changes = topics.map((topic) => ({ ...changeOf(topic), name: topic.name, topicId: topic.topicId }))
   const refusals = await alterLinks(destination, changes)
@@ -118,36 +118,36 @@ function findLogEnds(
   seals: boolean,
   { ends, errors }: { readonly ends: LogEnds; readonly errors: Map<string, number> },
 ): Promise<void> {
-  const at = seals ? 0 : WITHOUT_SEALING
+  const at = seals ? 0 : QUERY_LOG_END_OFFSET
   const all = topics.flatMap((link) =>
     partitionsOf(link).map(({ index: partition, end }) => {
       const { name: topic, topicId, generation } = link
       return { topic, topicId, generation, partition, end, at, logStart: 0, records: null }
     }),
   )
-  const unanswered = () => all.filter((one) => !ends.has(keyOf(one)))
+  const unanswered = () => all.filter((one) => !ends.has(clientPartitionKey(one)))
   return retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async (progressed) => {
     const known = ends.size
     await destination.refresh([...new Set(unanswered().map(({ topic }) => topic))])
     const led = unanswered().filter(({ topic, partition }) => destination.leaderOf(topic, partition) !== undefined)
-    for (const one of unanswered()) errors.set(keyOf(one), ErrorCode.LEADER_NOT_AVAILABLE)
-    for (const one of led) errors.delete(keyOf(one))
-    const requests = Array.from(await byLeader(destination, led), async ([node, writes]) => {
+    for (const one of unanswered()) errors.set(clientPartitionKey(one), ErrorCode.LEADER_NOT_AVAILABLE)
+    for (const one of led) errors.delete(clientPartitionKey(one))
+    const requests = Array.from(await groupByLeader(destination, led), async ([node, writes]) => {
       const connection = await destination.connectionTo(node)
       const { results } = await connection.request(writeLinked, () => ({ writes }))
       for (const [i, result] of results.entries()) {
         const write = writes[i]!
-        if (result.errorCode === ErrorCode.NONE) ends.set(keyOf(write), result.end)
+        if (result.errorCode === ErrorCode.NONE) ends.set(clientPartitionKey(write), result.end)
         // No generation follows this one, so another command has finished the promotion.
-        else if (result.errorCode === ErrorCode.FENCED_STATE_EPOCH) ends.set(keyOf(write), write.end)
-        else errors.set(keyOf(write), result.errorCode)
+        else if (result.errorCode === ErrorCode.FENCED_STATE_EPOCH) ends.set(clientPartitionKey(write), write.end)
+        else errors.set(clientPartitionKey(write), result.errorCode)
       }
     })
     await Promise.allSettled(requests)
     if (ends.size > known) progressed()
     await Promise.all(requests)
     // Prefer a retriable error, so that one partition's permanent error does not end the wait for another's election.
-    const codes = unanswered().map((one) => errors.get(keyOf(one)) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
+    const codes = unanswered().map((one) => errors.get(clientPartitionKey(one)) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
     const code = codes.find((one) => isRetriable(one)) ?? codes[0]
     if (code !== undefined) throw new KafkaError(code, 'log ends of linked partitions')
   })

@@ -1,16 +1,16 @@
 // Finds out whether the source's topics are still in use, by comparing samples of their end offsets and group offsets.
 
-import { isStoppedForGood, type PartitionLink } from '../../base/topic-link.ts'
-import { visibleText } from '../../base/visible-text.ts'
-import { type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
+import { isLinkStoppedPermanently, type PartitionLink } from '../../base/topic-link.ts'
+import { escapeControlCharacters } from '../../base/visible-text.ts'
+import { type GroupCommittedOffsets, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { describeGroupsAt } from '../../client/admin/group-descriptions.ts'
-import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
+import { findOffsets, type FoundOffset, clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
-import { COMPACTED_UNREAD } from '../copy/source-cursor.ts'
+import { MISSED_TOMBSTONES_MESSAGE } from '../copy/source-cursor.ts'
 import { readAllGroups } from '../copy/source-groups.ts'
 import {
   isSameTopic,
@@ -20,7 +20,13 @@ import {
   TOPIC_RECREATED,
 } from '../copy/source-topics.ts'
 import { mapConcurrently } from '../inspect/batch-reader.ts'
-import { type LinkedTopic, LinkError, type Obstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
+import {
+  type LinkedTopic,
+  LinkError,
+  type PromotionObstacle,
+  type PromoteOptions,
+  PromotionRefused,
+} from '../link-types.ts'
 
 /** Each sampling round counts as at least this long toward the timeout. */
 const PAUSE_MS_MIN = 100
@@ -32,7 +38,7 @@ export interface SourceSample {
   /** The last stable offsets, in the same order. */
   readonly stableEnds: readonly FoundOffset[]
   /** The offsets of the selected groups in the watched topics. */
-  readonly committed: readonly CommittedOfGroup[]
+  readonly committed: readonly GroupCommittedOffsets[]
 }
 
 /** Every method throws PromotionRefused, LinkError, KafkaError or RequestError. */
@@ -78,7 +84,7 @@ export class SourceWatch {
   }
 
   /** Reads all groups' offsets. Throws an error that names every group whose offsets cannot be read. */
-  async #committed(): Promise<CommittedOfGroup[]> {
+  async #committed(): Promise<GroupCommittedOffsets[]> {
     const { source } = this.#options
     const { committed, unreadable } = await readAllGroups(source, { requireStable: true })
     if (unreadable.size > 0) throw groupsFailure(unreadable)
@@ -86,11 +92,11 @@ export class SourceWatch {
   }
 
   /** Returns the signs that the source was in use between two samples. */
-  compare(before: SourceSample, after: SourceSample): Obstacle[] {
-    const obstacles: Obstacle[] = []
-    const ends = new Map(before.ends.map((end) => [keyOf(end), end.offset]))
+  compare(before: SourceSample, after: SourceSample): PromotionObstacle[] {
+    const obstacles: PromotionObstacle[] = []
+    const ends = new Map(before.ends.map((end) => [clientPartitionKey(end), end.offset]))
     for (const [i, { topic, partition, offset }] of after.ends.entries()) {
-      const earlier = ends.get(keyOf({ topic, partition }))
+      const earlier = ends.get(clientPartitionKey({ topic, partition }))
       const stable = after.stableEnds[i]!.offset
       if (earlier !== offset || stable > offset) {
         const message =
@@ -125,16 +131,16 @@ export class SourceWatch {
    * Finds groups that lag on partitions they still have assigned. A member may commit less often than the source is sampled, and its
    * group would then repeat records in the destination.
    */
-  async #unfinishedReaders(sample: SourceSample): Promise<Obstacle[]> {
-    const ends = new Map(sample.ends.map((end) => [keyOf(end), end.offset]))
-    const behind = offsetsOf(sample).filter((one) => one.offset < (ends.get(keyOf(one)) ?? 0))
+  async #unfinishedReaders(sample: SourceSample): Promise<PromotionObstacle[]> {
+    const ends = new Map(sample.ends.map((end) => [clientPartitionKey(end), end.offset]))
+    const behind = offsetsOf(sample).filter((one) => one.offset < (ends.get(clientPartitionKey(one)) ?? 0))
     const byGroup = await mapConcurrently(
       [...Map.groupBy(behind, ({ group }) => group)],
       async ([group, places]) => {
         const assigned = await this.#assignedIn(group)
         const message = `group ${group} is still reading in the source: stop its members`
         return places
-          .filter((place) => assigned.has(keyOf(place)))
+          .filter((place) => assigned.has(clientPartitionKey(place)))
           .map(({ topic, partition }) => ({ kind: 'consumed' as const, topic, partition, message }))
       },
       GROUPS_AT_ONCE,
@@ -142,20 +148,23 @@ export class SourceWatch {
     return byGroup.flat()
   }
 
-  /** Returns the group's assigned partitions by `keyOf`. Empty if the group is gone or of a type that the client cannot describe. */
+  /**
+   * Returns the group's assigned partitions by `clientPartitionKey`. Empty if the group is gone or of a type that the client cannot
+   * describe.
+   */
   #assignedIn(group: string): Promise<Set<string>> {
     const { source } = this.#options
     return new Coordinator(source, group).call({ timeoutMs: source.requestTimeoutMs }, async (connection) => {
       const found = (await describeGroupsAt(connection, [group])).get(group)
       if (found instanceof KafkaError && found.error !== 'GROUP_ID_NOT_FOUND') throw found
       const members = found === undefined || found instanceof KafkaError ? [] : found.members
-      return new Set(members.flatMap(({ assignment }) => assignment.map(keyOf)))
+      return new Set(members.flatMap(({ assignment }) => assignment.map(clientPartitionKey)))
     })
   }
 
   async #partitions(): Promise<{ topic: string; partition: number; at: 'end' }[]> {
     const source = await readSourceTopics(this.#options, this.#links[0]!.sourceClusterId)
-    const obstacles = this.#links.flatMap((link) => lastingObstacles(link, source))
+    const obstacles = this.#links.flatMap((link) => persistentObstacles(link, source))
     if (obstacles.length > 0) throw new PromotionRefused(obstacles)
     return this.#links.flatMap(({ name: topic, partitionCount }) => {
       const length = Math.max(partitionCount, source.topics.get(topic)!.partitions.length)
@@ -168,7 +177,7 @@ export class SourceWatch {
 export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
   const lines = Array.from(
     Map.groupBy(failed, ([, reason]) => reason),
-    ([reason, same]) => `  ${same.map(([group]) => visibleText(group)).join(', ')}: ${reason}`,
+    ([reason, same]) => `  ${same.map(([group]) => escapeControlCharacters(group)).join(', ')}: ${reason}`,
   )
   const title =
     'nothing was promoted, because the offsets of these groups could not be copied (--skip groups leaves all groups out):'
@@ -176,7 +185,10 @@ export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
 }
 
 /** Returns the obstacles that waiting will not remove, as far as the stored state and the source's metadata show them. */
-export function lastingObstacles(link: LinkedTopic, { clusterId, topics, unreadable }: SourceTopics): Obstacle[] {
+export function persistentObstacles(
+  link: LinkedTopic,
+  { clusterId, topics, unreadable }: SourceTopics,
+): PromotionObstacle[] {
   const { name: topic, sourceClusterId } = link
   if (sourceClusterId !== clusterId) {
     const message = `it is linked to cluster ${sourceClusterId}, but the given source is cluster ${clusterId}`
@@ -198,10 +210,12 @@ export function lastingObstacles(link: LinkedTopic, { clusterId, topics, unreada
 }
 
 /** Returns undefined if the copy can still catch up with the source. */
-export function stoppedObstacle(topic: string, state: PartitionLink): Obstacle | undefined {
+export function stoppedObstacle(topic: string, state: PartitionLink): PromotionObstacle | undefined {
   const obstacle = { kind: 'stopped', topic, partition: state.index } as const
-  if (isStoppedForGood(state)) return { ...obstacle, message: state.stopped! }
-  return state.mayLackTombstones ? { ...obstacle, message: `${COMPACTED_UNREAD}. ${STOPPED_ADVICE}` } : undefined
+  if (isLinkStoppedPermanently(state)) return { ...obstacle, message: state.stopped! }
+  return state.mayLackTombstones
+    ? { ...obstacle, message: `${MISSED_TOMBSTONES_MESSAGE}. ${STOPPED_ADVICE}` }
+    : undefined
 }
 
 function offsetsOf({ committed }: SourceSample) {

@@ -9,7 +9,7 @@ import {
   type ObjectStore,
   ObjectStoreError,
   type ObjectStoreErrorCode,
-  PIECE_BYTES,
+  BODY_READ_BYTES_MAX,
 } from '../object-store.ts'
 
 /** Runs `body` with an empty store that lists `CONTRACT_PAGE_OBJECTS` objects per page, and resolves when `body` has settled. */
@@ -54,7 +54,7 @@ function contentContract(check: Check): void {
   })
 
   check('a large object is asked for piece by piece', async (store) => {
-    const bytes = testBytes(3 * PIECE_BYTES + 17)
+    const bytes = testBytes(3 * BODY_READ_BYTES_MAX + 17)
     const asked: number[] = []
     const body: ObjectBody = {
       bytes: bytes.length,
@@ -66,16 +66,16 @@ function contentContract(check: Check): void {
       },
     }
     await store.put('large', body)
-    assert.ok(Math.max(...asked) <= PIECE_BYTES)
+    assert.ok(Math.max(...asked) <= BODY_READ_BYTES_MAX)
     assert.deepEqual(Buffer.compare(await store.get('large'), bytes), 0)
-    const range = { from: PIECE_BYTES - 5, to: 2 * PIECE_BYTES + 5 }
+    const range = { from: BODY_READ_BYTES_MAX - 5, to: 2 * BODY_READ_BYTES_MAX + 5 }
     const part = await store.get('large', range)
     assert.deepEqual(Buffer.compare(part, bytes.subarray(range.from, range.to)), 0)
   })
 
   check('a body that can not be read leaves nothing', async (store) => {
     const failing: ObjectBody = {
-      bytes: 2 * PIECE_BYTES,
+      bytes: 2 * BODY_READ_BYTES_MAX,
       read: ({ from, to }) =>
         from === 0
           ? Promise.resolve([new Uint8Array(to - from)])

@@ -5,7 +5,7 @@ import type { OutgoingAnswer } from '../../env/outgoing-http.ts'
 import type { TestS3, TestS3Request } from './test-s3.ts'
 
 /** The probability of each anomaly per applicable request. A correct client survives all of them while they are below 1. */
-export interface OddAnswers {
+export interface S3AnomalyRates {
   /** CompleteMultipartUpload is not carried out. Its status is 200, and its body is empty, cut off or an error. */
   failedCompletion: number
   /** PutObject or CompleteMultipartUpload gets a flawless response, but no object is stored. */
@@ -20,7 +20,7 @@ export interface OddAnswers {
   bare404: number
 }
 
-export const NO_ODD_ANSWERS: Readonly<OddAnswers> = {
+export const NO_S3_ANOMALIES: Readonly<S3AnomalyRates> = {
   failedCompletion: 0,
   droppedWrite: 0,
   shortBody: 0,
@@ -38,9 +38,14 @@ export const FAILED_COMPLETIONS: readonly string[] = [
   `${DECLARATION}<Error><Co`,
 ]
 
-export function answerOddly(server: TestS3, request: TestS3Request, odds: OddAnswers, chance: Prng): OutgoingAnswer {
+export function respondWithAnomalies(
+  server: TestS3,
+  request: TestS3Request,
+  odds: S3AnomalyRates,
+  chance: Prng,
+): OutgoingAnswer {
   // A disabled anomaly draws no random number, so it does not change the runs of existing seeds.
-  const happens = (odd: keyof OddAnswers): boolean => odds[odd] > 0 && chance.chance(odds[odd])
+  const happens = (odd: keyof S3AnomalyRates): boolean => odds[odd] > 0 && chance.chance(odds[odd])
   const { method, url } = request
   const key = decodeURIComponent(url.pathname).split('/').slice(2).join('/')
   const isCompletion = method === 'POST' && url.searchParams.has('uploadId')

@@ -7,12 +7,12 @@ import type { Simulation } from '../../env/sim/simulation.ts'
 import type { AnswerOutgoing, ArrivedRequest, SimAnswer } from '../../env/sim/sim-outgoing-http.ts'
 import type { ObjectStore } from '../object-store.ts'
 import { S3Client } from '../s3-client.ts'
-import { fixedKeys, type KeySource } from '../s3-keys.ts'
+import { staticKeySource, type KeySource } from '../s3-keys.ts'
 import type { S3Keys } from '../s3-signature.ts'
 import { PART_BYTES, type S3Options } from '../s3-options.ts'
 import { S3Store } from '../s3-store.ts'
-import { answerOddly, NO_ODD_ANSWERS, type OddAnswers } from './odd-answers.ts'
-import { S3Answer, type StoredObject, TestS3 } from './test-s3.ts'
+import { respondWithAnomalies, NO_S3_ANOMALIES, type S3AnomalyRates } from './odd-answers.ts'
+import { TestS3Error, type StoredObject, TestS3 } from './test-s3.ts'
 
 /** Numbers are probabilities per request unless stated otherwise. A test may change them at any time. */
 export interface SimS3Faults {
@@ -48,7 +48,7 @@ export const SIM_S3_CONFIGS = {
 }
 
 export class SimS3 {
-  readonly faults: SimS3Faults & OddAnswers = {
+  readonly faults: SimS3Faults & S3AnomalyRates = {
     isDown: false,
     isFull: false,
     isForbidden: false,
@@ -58,7 +58,7 @@ export class SimS3 {
     cutAnswer: 0,
     slowMs: 0,
     listLagMs: 0,
-    ...NO_ODD_ANSWERS,
+    ...NO_S3_ANOMALIES,
   }
   readonly server: TestS3
   readonly #name: string
@@ -79,7 +79,11 @@ export class SimS3 {
   }
 
   /** Returns a client of the bucket for the node with this env. */
-  storeOf(env: Env, options: Partial<S3Options> = {}, keysFrom: (keys: S3Keys) => KeySource = fixedKeys): ObjectStore {
+  storeOf(
+    env: Env,
+    options: Partial<S3Options> = {},
+    keysFrom: (keys: S3Keys) => KeySource = staticKeySource,
+  ): ObjectStore {
     const client = new S3Client(
       {
         endpoint: `https://${this.#name}`,
@@ -106,31 +110,31 @@ export class SimS3 {
     const afterMs = faults.slowMs === 0 ? 0 : this.#chance.below(faults.slowMs)
     const refusal = this.#refusalOf(request)
     if (refusal !== undefined) return { ...this.server.refusal(refusal), afterMs }
-    if (faults.listLagMs > 0) this.#remember()
-    const told = this.#told(request)
+    if (faults.listLagMs > 0) this.#takeSnapshot()
+    const told = this.#execute(request)
     if (this.#chance.chance(faults.lostAnswer)) return undefined
     return { ...told, afterMs, isCut: this.#chance.chance(faults.cutAnswer) }
   }
 
-  #told({ method = 'GET', url, headers = {}, body }: ArrivedRequest): SimAnswer {
+  #execute({ method = 'GET', url, headers = {}, body }: ArrivedRequest): SimAnswer {
     const to = new URL(url)
     const request = { method, url: to, headers: { ...headers, host: to.host }, body }
-    return answerOddly(this.server, request, this.faults, this.#chance)
+    return respondWithAnomalies(this.server, request, this.faults, this.#chance)
   }
 
-  #refusalOf({ method, url }: ArrivedRequest): S3Answer | undefined {
+  #refusalOf({ method, url }: ArrivedRequest): TestS3Error | undefined {
     const { faults } = this
-    if (faults.isForbidden) return new S3Answer(403, 'AccessDenied')
+    if (faults.isForbidden) return new TestS3Error(403, 'AccessDenied')
     if (faults.isFull && (method === 'PUT' || url.endsWith('?uploads='))) {
-      return new S3Answer(507, 'InsufficientStorage')
+      return new TestS3Error(507, 'InsufficientStorage')
     }
-    if (this.#chance.chance(faults.slowDown)) return new S3Answer(503, 'SlowDown')
-    if (this.#chance.chance(faults.internalError)) return new S3Answer(500, 'InternalError')
+    if (this.#chance.chance(faults.slowDown)) return new TestS3Error(503, 'SlowDown')
+    if (this.#chance.chance(faults.internalError)) return new TestS3Error(500, 'InternalError')
     return undefined
   }
 
   /** Takes a snapshot of the bucket. Called before each request, since a request may change it. */
-  #remember(): void {
+  #takeSnapshot(): void {
     const atMs = this.#simulation.nowMs
     this.#past.push({ atMs, objects: new Map(this.server.objects) })
     // Keep the newest snapshot that is old enough.

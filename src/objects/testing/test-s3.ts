@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto'
 import { crc32c } from '../../base/crc32c.ts'
 import type { OutgoingAnswer } from '../../env/outgoing-http.ts'
-import { isoTimeOf, readTime } from '../iso-time.ts'
+import { isoTimeOf, parseS3Time } from '../iso-time.ts'
 import { crc32cText } from '../s3-checksum.ts'
 import { sha256, type S3Keys, signedHeaders, UNSIGNED_PAYLOAD } from '../s3-signature.ts'
-import { elementOf, elementsOf } from '../s3-xml.ts'
+import { xmlElementText, xmlElements } from '../s3-xml.ts'
 
 export interface TestS3Request {
   readonly method: string
@@ -44,7 +44,7 @@ interface Upload {
 
 const SKEW_MS_MAX = 15 * 60_000
 
-export class S3Answer extends Error {
+export class TestS3Error extends Error {
   readonly status: number
   readonly code: string
   readonly more: string
@@ -75,14 +75,14 @@ export class TestS3 {
       this.#checkSignature(request)
       return this.#answer(request)
     } catch (error) {
-      if (!(error instanceof S3Answer)) throw error
+      if (!(error instanceof TestS3Error)) throw error
       return this.refusal(error)
     }
   }
 
-  refusal({ status, code, more }: S3Answer): OutgoingAnswer {
+  refusal({ status, code, more }: TestS3Error): OutgoingAnswer {
     const xml = `<?xml version="1.0" encoding="UTF-8"?>\n<Error><Code>${code}</Code>${more}</Error>`
-    return this.#told(status, xml)
+    return this.#response(status, xml)
   }
 
   #answer(request: TestS3Request): OutgoingAnswer {
@@ -90,12 +90,12 @@ export class TestS3 {
     const [, bucket, key = ''] = /^\/([^/]*)\/?(.*)$/.exec(decodeURIComponent(url.pathname)) ?? []
     const query = url.searchParams
     this.requests.push(`${method} ${key}${[...query.keys()].map((name) => ` ${name}`).join('')}`)
-    if (bucket !== this.options.bucket) throw new S3Answer(404, 'NoSuchBucket')
+    if (bucket !== this.options.bucket) throw new TestS3Error(404, 'NoSuchBucket')
     if (key === '') {
       if (method === 'GET' && query.get('list-type') === '2') return this.#list(query)
       if (method === 'GET' && query.has('uploads')) return this.#listUploads()
       if (method === 'POST' && query.has('delete')) return this.#deleteAll(request)
-      throw new S3Answer(501, 'NotImplemented')
+      throw new TestS3Error(501, 'NotImplemented')
     }
     const uploadId = query.get('uploadId')
     if (method === 'POST' && query.has('uploads')) return this.#begin(key, request)
@@ -104,21 +104,21 @@ export class TestS3 {
       case 'PUT':
         this.#checkContent(request)
         this.#store(key, body, keptHeaders(request))
-        return this.#told(200, '', { etag: etagOf(body) })
+        return this.#response(200, '', { etag: etagOf(body) })
       case 'GET':
       case 'HEAD':
         return this.#read(key, request)
       case 'DELETE':
         this.objects.delete(key)
-        return this.#told(204, '')
+        return this.#response(204, '')
       default:
-        throw new S3Answer(405, 'MethodNotAllowed')
+        throw new TestS3Error(405, 'MethodNotAllowed')
     }
   }
 
   #read(key: string, { method, headers }: TestS3Request): OutgoingAnswer {
     const found = this.objects.get(key)
-    if (found === undefined) throw new S3Answer(404, 'NoSuchKey')
+    if (found === undefined) throw new TestS3Error(404, 'NoSuchKey')
     const { bytes } = found
     const own = { ...found.headers, etag: etagOf(bytes) }
     const length = { 'content-length': String(bytes.length) }
@@ -128,7 +128,7 @@ export class TestS3 {
     const range = /^bytes=(\d+)-(\d+)$/.exec(headers['range'] ?? '')
     if (range === null) return { status: 200, headers: { ...own, ...length }, body: bytes }
     const from = Number(range[1])
-    if (from >= bytes.length) throw new S3Answer(416, 'InvalidRange')
+    if (from >= bytes.length) throw new TestS3Error(416, 'InvalidRange')
     const last = Math.min(Number(range[2]), bytes.length - 1)
     return {
       status: 206,
@@ -152,21 +152,21 @@ export class TestS3 {
     )
     const next = page.length < all.length ? `<NextContinuationToken>${page.at(-1)![0]}</NextContinuationToken>` : ''
     const isTruncated = `<IsTruncated>${next !== ''}</IsTruncated>`
-    return this.#told(
+    return this.#response(
       200,
       `<?xml version="1.0"?><ListBucketResult xmlns="x">${isTruncated}${next}${contents.join('')}</ListBucketResult>`,
     )
   }
 
   #deleteAll(request: TestS3Request): OutgoingAnswer {
-    if (this.options.cantDeleteTogether === true) throw new S3Answer(400, 'InvalidArgument')
-    if (request.headers['content-md5'] === undefined) throw new S3Answer(400, 'InvalidRequest')
+    if (this.options.cantDeleteTogether === true) throw new TestS3Error(400, 'InvalidArgument')
+    if (request.headers['content-md5'] === undefined) throw new TestS3Error(400, 'InvalidRequest')
     this.#checkContent(request)
     const xml = Buffer.from(request.body).toString()
-    const keys = elementsOf(xml, 'Object').map((object) => elementOf(object, 'Key') ?? '')
-    if (keys.length > 1000) throw new S3Answer(400, 'MalformedXML')
+    const keys = xmlElements(xml, 'Object').map((object) => xmlElementText(object, 'Key') ?? '')
+    if (keys.length > 1000) throw new TestS3Error(400, 'MalformedXML')
     for (const key of keys) this.objects.delete(key)
-    return this.#told(200, '<DeleteResult></DeleteResult>')
+    return this.#response(200, '<DeleteResult></DeleteResult>')
   }
 
   #begin(key: string, request: TestS3Request): OutgoingAnswer {
@@ -178,7 +178,10 @@ export class TestS3 {
       begunMs: this.options.nowMs(),
       parts: new Map(),
     })
-    return this.#told(200, `<InitiateMultipartUploadResult><UploadId>${id}</UploadId></InitiateMultipartUploadResult>`)
+    return this.#response(
+      200,
+      `<InitiateMultipartUploadResult><UploadId>${id}</UploadId></InitiateMultipartUploadResult>`,
+    )
   }
 
   #listUploads(): OutgoingAnswer {
@@ -186,38 +189,38 @@ export class TestS3 {
       ([id, { key, begunMs }]) =>
         `<Upload><Key>${key}</Key><UploadId>${id}</UploadId><Initiated>${isoTimeOf(begunMs)}</Initiated></Upload>`,
     )
-    return this.#told(200, `<ListMultipartUploadsResult>${uploads.join('')}</ListMultipartUploadsResult>`)
+    return this.#response(200, `<ListMultipartUploadsResult>${uploads.join('')}</ListMultipartUploadsResult>`)
   }
 
   #uploadPart(id: string, request: TestS3Request): OutgoingAnswer {
     const upload = this.uploads.get(id)
-    if (upload === undefined) throw new S3Answer(404, 'NoSuchUpload')
+    if (upload === undefined) throw new TestS3Error(404, 'NoSuchUpload')
     const { method, url, body, headers } = request
     if (method === 'DELETE') {
       this.uploads.delete(id)
-      return this.#told(204, '')
+      return this.#response(204, '')
     }
     if (method === 'POST') return this.#complete(id, upload, Buffer.from(body).toString())
     const isChecked = headers['x-amz-checksum-crc32c'] !== undefined
-    if (isChecked !== upload.hasChecksums) throw new S3Answer(400, 'InvalidRequest')
+    if (isChecked !== upload.hasChecksums) throw new TestS3Error(400, 'InvalidRequest')
     this.#checkContent(request)
     const etag = etagOf(body)
     upload.parts.set(Number(url.searchParams.get('partNumber')), { etag, bytes: body })
-    return this.#told(200, '', { etag })
+    return this.#response(200, '', { etag })
   }
 
   #complete(id: string, upload: Upload, xml: string): OutgoingAnswer {
-    const parts = elementsOf(xml, 'Part').map((part) => {
-      const stored = upload.parts.get(Number(elementOf(part, 'PartNumber')))
-      const isRight = stored !== undefined && elementOf(part, 'ETag') === stored.etag
-      const sum = elementOf(part, 'ChecksumCRC32C')
+    const parts = xmlElements(xml, 'Part').map((part) => {
+      const stored = upload.parts.get(Number(xmlElementText(part, 'PartNumber')))
+      const isRight = stored !== undefined && xmlElementText(part, 'ETag') === stored.etag
+      const sum = xmlElementText(part, 'ChecksumCRC32C')
       const expected = upload.hasChecksums && isRight ? crc32cText(crc32c(stored.bytes)) : undefined
-      if (!isRight || sum !== expected) throw new S3Answer(400, 'InvalidPart')
+      if (!isRight || sum !== expected) throw new TestS3Error(400, 'InvalidPart')
       return stored.bytes
     })
     this.#store(upload.key, Buffer.concat(parts), upload.headers)
     this.uploads.delete(id)
-    return this.#told(200, '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>')
+    return this.#response(200, '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>')
   }
 
   #store(key: string, bytes: Uint8Array, headers: Readonly<Record<string, string>>): void {
@@ -229,7 +232,7 @@ export class TestS3 {
     const isRight =
       (md5 === undefined || md5 === createHash('md5').update(body).digest('base64')) &&
       (crc === undefined || crc === crc32cText(crc32c(body)))
-    if (!isRight) throw new S3Answer(400, 'BadDigest')
+    if (!isRight) throw new TestS3Error(400, 'BadDigest')
   }
 
   /** Recomputes the request's signature with the server's keys, and compares the two. */
@@ -237,16 +240,16 @@ export class TestS3 {
     const { keys, region, nowMs } = this.options
     const told = headers['authorization'] ?? ''
     const [, id, scoped, names = ''] = /Credential=([^/]+)\/\d+\/([^/]+)\/.*SignedHeaders=([^,]+),/.exec(told) ?? []
-    if (id !== keys.accessKeyId) throw new S3Answer(403, 'InvalidAccessKeyId')
+    if (id !== keys.accessKeyId) throw new TestS3Error(403, 'InvalidAccessKeyId')
     if (scoped !== region) {
-      throw new S3Answer(400, 'AuthorizationHeaderMalformed', `<Region>${region}</Region>`)
+      throw new TestS3Error(400, 'AuthorizationHeaderMalformed', `<Region>${region}</Region>`)
     }
     const time = (headers['x-amz-date'] ?? '').replace(
       /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/,
       '$1-$2-$3T$4:$5:$6Z',
     )
-    const signedMs = readTime(time) ?? 0
-    if (Math.abs(signedMs - nowMs()) > SKEW_MS_MAX) throw new S3Answer(403, 'RequestTimeTooSkewed')
+    const signedMs = parseS3Time(time) ?? 0
+    if (Math.abs(signedMs - nowMs()) > SKEW_MS_MAX) throw new TestS3Error(403, 'RequestTimeTooSkewed')
     const payload = headers['x-amz-content-sha256'] ?? ''
     const own = ['host', 'x-amz-content-sha256', 'x-amz-date', 'x-amz-security-token']
     const signed = names.split(';').filter((name) => !own.includes(name))
@@ -261,13 +264,13 @@ export class TestS3 {
       },
       { keys, region, nowMs: signedMs },
     )
-    if (told !== expected['authorization']) throw new S3Answer(403, 'SignatureDoesNotMatch')
+    if (told !== expected['authorization']) throw new TestS3Error(403, 'SignatureDoesNotMatch')
     if (payload !== UNSIGNED_PAYLOAD && payload !== sha256(body)) {
-      throw new S3Answer(400, 'XAmzContentSHA256Mismatch')
+      throw new TestS3Error(400, 'XAmzContentSHA256Mismatch')
     }
   }
 
-  #told(status: number, text: string, headers: Readonly<Record<string, string>> = {}): OutgoingAnswer {
+  #response(status: number, text: string, headers: Readonly<Record<string, string>> = {}): OutgoingAnswer {
     const date = isoTimeOf(this.options.nowMs())
     return { status, headers: { date, ...headers }, body: new TextEncoder().encode(text) }
   }

@@ -9,12 +9,12 @@ import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { compactOnce } from './compaction.ts'
-import { type FetchAnswer, readForFetch, type ReadableRecords } from '../fetch.ts'
+import { type PartitionFetchResult, readForFetch, type FetchableRecords } from '../fetch.ts'
 import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
 import { at } from '../testing/asking.ts'
 
 /** Wraps the log as a leader that has committed everything below `highWatermark`. */
-function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
+function led(log: StoredLog, highWatermark = log.end.offset): FetchableRecords {
   const { logStart, localStart, epochs } = log
   return {
     log: {
@@ -33,11 +33,11 @@ function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
 }
 
 /** The records that a client takes from a response: those at or after its fetch offset. */
-function read({ records }: FetchAnswer, from: number) {
+function read({ records }: PartitionFetchResult, from: number) {
   const offsets: number[] = []
   let behind = from
   for (const chunk of records?.chunks ?? []) {
-    for (const place of header.batchesIn(chunk)) {
+    for (const place of header.batchPositionsIn(chunk)) {
       for (const { offset } of recordsOf(chunk, place)) if (offset >= from) offsets.push(offset)
       behind = header.nextOffsetAt(chunk, place)
     }
@@ -128,7 +128,7 @@ async function kept(machine: Machine, log: StoredLog): Promise<number[]> {
   for (let from = log.logStart; from < log.end.offset;) {
     const stored = await machine.do((async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))())
     for (const chunk of stored.chunks) {
-      for (const place of header.batchesIn(chunk)) {
+      for (const place of header.batchPositionsIn(chunk)) {
         for (const { offset } of recordsOf(chunk, place)) {
           if (offset >= log.logStart) found.push(offset)
         }

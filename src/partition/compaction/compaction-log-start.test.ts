@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { compactOnce } from './compaction.ts'
-import { retainedFrom } from '../retention/retention.ts'
+import { logStartAfterRetention } from '../retention/retention.ts'
 import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
 
 test('a log that starts in a later epoch than its first segment is read from its start after compaction', async () => {
@@ -34,7 +34,7 @@ test('an emptied first segment does not block the deletion of records older than
     compactOnce(log, { upTo: log.end.offset, now: COMPACTION_NOW, deleteRetentionMs: 1000, segmentBytes: 400 }),
   )
   assert.equal(log.segments()[0]!.maxTimestampMs, -1)
-  const start = retainedFrom({
+  const start = logStartAfterRetention({
     segments: log.segments(),
     logStart: log.logStart,
     highWatermark: log.end.offset,

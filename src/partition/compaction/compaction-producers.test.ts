@@ -22,7 +22,7 @@ test("a producer's last batches keep their sequences when compaction resumes aft
     for (let from = asOffset(0); from < 7;) {
       const read = await machine.do((async () => log.read({ from, below: asOffset(7), maxBytes: 1e6 }))())
       for (const bytes of read.chunks) {
-        for (const at of header.batchesIn(bytes)) {
+        for (const at of header.batchPositionsIn(bytes)) {
           if (header.producerIdAt(bytes, at) === 4) found.push(header.baseSequenceAt(bytes, at))
         }
       }

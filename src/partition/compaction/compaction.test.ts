@@ -10,7 +10,13 @@ import { recordsOf } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { KeyOffsets } from './key-offsets.ts'
 import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
-import { compactOnce, fateOf, groupSegments, type CompactionOptions, type CompactionResult } from './compaction.ts'
+import {
+  compactOnce,
+  compactionVerdictOf,
+  groupSegments,
+  type CompactionOptions,
+  type CompactionResult,
+} from './compaction.ts'
 
 const NOW = COMPACTION_NOW
 
@@ -27,7 +33,7 @@ async function contents(machine: Machine, log: StoredLog): Promise<Found[]> {
   for (let from = log.logStart; from < log.end.offset;) {
     const read = await machine.do((async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))())
     for (const chunk of read.chunks) {
-      for (const at of header.batchesIn(chunk)) {
+      for (const at of header.batchPositionsIn(chunk)) {
         assert.ok(header.baseOffsetAt(chunk, at) <= next)
         next = header.nextOffsetAt(chunk, at)
         for (const { offset, key, value } of recordsOf(chunk, at)) {
@@ -146,7 +152,7 @@ test('the last batches of a producer keep their sequences', async () => {
     from = read.next
   }
   const bytes = Buffer.concat(chunks)
-  const batches = [...header.batchesIn(bytes)].map((at) => [
+  const batches = [...header.batchPositionsIn(bytes)].map((at) => [
     header.baseOffsetAt(bytes, at),
     header.producerIdAt(bytes, at),
     header.lastSequenceAt(bytes, at),
@@ -172,7 +178,7 @@ test('a filler stays within one epoch, and a single one covers everything below 
   assert.equal(result.kind, 'compacted')
   const read = await machine.do((async () => log.read({ from: asOffset(2), below: asOffset(9), maxBytes: 1e6 }))())
   const bytes = Buffer.concat(read.chunks)
-  const batches = [...header.batchesIn(bytes)].map((at) => [
+  const batches = [...header.batchPositionsIn(bytes)].map((at) => [
     header.baseOffsetAt(bytes, at),
     header.lastOffsetAt(bytes, at),
     header.leaderEpochAt(bytes, at),
@@ -302,10 +308,11 @@ test('the rules for retaining a record', () => {
   offsets.set(Buffer.from('k'), asOffset(5))
   const newest = { offsets, lastOfProducer: new Map(), upTo: asOffset(10) }
   const fate = (offset: number, key: string | null, hasValue: boolean, timestampMs = 0): string =>
-    fateOf({ offset: asOffset(offset), key: key === null ? null : Buffer.from(key), hasValue, timestampMs }, newest, {
-      upTo: asOffset(9),
-      before: 100,
-    })
+    compactionVerdictOf(
+      { offset: asOffset(offset), key: key === null ? null : Buffer.from(key), hasValue, timestampMs },
+      newest,
+      { upTo: asOffset(9), before: 100 },
+    )
   assert.equal(fate(4, 'k', true), 'outlived')
   assert.equal(fate(4, 'k', false), 'outlived')
   assert.equal(fate(5, 'k', true), 'stays')

@@ -18,7 +18,7 @@ import {
   emptiedBatch,
   filterBatch,
   type FilterRecord,
-  markerWithHorizon,
+  markerWithDeleteHorizon,
 } from '../../records/filter.ts'
 import { StoreError, type SegmentInfo, type StoredLog } from '../../storage/store.ts'
 import { recordsWithoutHeaders } from '../../records/read.ts'
@@ -147,7 +147,7 @@ export interface NewestOffsets {
  * Decides whether a record is retained. `outlived` means superseded by a newer record. `expired` is a tombstone that is its key's
  * newest record, and is old enough and below `tombstones.upTo`.
  */
-export function fateOf(
+export function compactionVerdictOf(
   record: FilterRecord,
   newest: NewestOffsets,
   tombstones: { readonly upTo: Offset; readonly before: number },
@@ -277,7 +277,7 @@ function compactBatch(
       : undefined
   let tombstonesRemovedBelow = 0
   const keep = (record: FilterRecord): boolean => {
-    const fate = fateOf(record, newest, tombstones)
+    const fate = compactionVerdictOf(record, newest, tombstones)
     if (fate === 'expired') tombstonesRemovedBelow = record.offset + 1
     return fate === 'stays'
   }
@@ -323,7 +323,7 @@ function compactMarker(
     return { ...same, bytes: undefined, kept: 0, tombstonesRemovedBelow: asOffset(same.last + 1) }
   }
   const deleteHorizonMs = horizonOf(now, deleteRetentionMs)
-  const bytes = markerWithHorizon(chunk, at, deleteHorizonMs)
+  const bytes = markerWithDeleteHorizon(chunk, at, deleteHorizonMs)
   return { ...same, bytes, deleteHorizonMs, saysMore: true }
 }
 
@@ -375,7 +375,7 @@ async function* batchesOf(
     if (read.bytes === 0) throw new StoreError('offset-out-of-range', `nothing at offset ${from}`)
     await cleaner.prepare(from, read)
     for (const chunk of read.chunks) {
-      for (const at of header.batchesIn(chunk)) yield { chunk, at }
+      for (const at of header.batchPositionsIn(chunk)) yield { chunk, at }
     }
     from = read.next
     await pause?.()

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLocalStart, asOffset, type Offset } from '../../base/brand.ts'
+import { asLocalLogStartOffset, asOffset, type Offset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { dataRecordsIn } from '../../records/read.ts'
@@ -41,7 +41,7 @@ async function rig(): Promise<Rig> {
       return log.logStart
     },
     get localStart() {
-      return asLocalStart(replica.released)
+      return asLocalLogStartOffset(replica.released)
     },
     segments: () => log.segments(),
     read: log.read.bind(log),

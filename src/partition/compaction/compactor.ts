@@ -23,7 +23,7 @@ export interface CompactorTransactions extends CompactedTransactions {
 }
 
 /** The interval for checking again whether tombstones retained for another replica may be removed. */
-const KEPT_LOOK_MS = 10 * 60_000
+const TOMBSTONE_RECHECK_MS = 10 * 60_000
 
 export class Compactor {
   readonly #log: Replica
@@ -81,7 +81,7 @@ export class Compactor {
     const segments = log.segments()
     const { cleanableEnd } = this.#transactions
     if (cleanableEnd === undefined) return undefined
-    const youngFrom = this.#youngFrom(segments, now, config['min.compaction.lag.ms'])
+    const youngFrom = this.#firstUncleanableOffset(segments, now, config['min.compaction.lag.ms'])
     const upTo = asOffset(Math.min(cleanableEnd, youngFrom))
     const dueSince = now - config['max.compaction.lag.ms']
     const ratioMin = config['min.cleanable.dirty.ratio']
@@ -105,7 +105,7 @@ export class Compactor {
       const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, abortsKept = [], ...totals } = result
       this.#transactions.onCompacted(cleanedTo, abortsKept)
       // A horizon in the past belongs to tombstones that are retained for another replica.
-      this.#deleteHorizonMs = deleteHorizonMs >= now ? deleteHorizonMs : now + KEPT_LOOK_MS
+      this.#deleteHorizonMs = deleteHorizonMs >= now ? deleteHorizonMs : now + TOMBSTONE_RECHECK_MS
       this.#resumeFrom = cleanedTo < sealedTo ? cleanedTo : undefined
       if (this.#resumeFrom === undefined) this.#cleanedTo = sealedTo
       this.#env.log.info('a log was compacted', { upTo: cleanedTo, ...totals })
@@ -122,7 +122,7 @@ export class Compactor {
   }
 
   /** The base offset of the first segment with a record younger than `lagMsMin` (Kafka's `cleanableOffsets`). */
-  #youngFrom(segments: readonly SegmentInfo[], now: number, lagMsMin: number): number {
+  #firstUncleanableOffset(segments: readonly SegmentInfo[], now: number, lagMsMin: number): number {
     // Without a minimum lag, even timestamps in the future must not block compaction.
     if (lagMsMin === 0) return Infinity
     const young = segments.find(({ maxTimestampMs }) => maxTimestampMs > now - lagMsMin)

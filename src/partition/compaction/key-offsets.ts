@@ -2,18 +2,18 @@
 // rehashes it within one event loop turn.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { DIGEST_WORDS, digestKey } from '../../records/key-digest.ts'
+import { KEY_DIGEST_WORDS, digestKey } from '../../records/key-digest.ts'
 
 const TABLES = 256
 const SLOTS_MIN = 8
 /** The maximum load factor. */
-const FILLED_MAX = 0.75
+const LOAD_FACTOR_MAX = 0.75
 /** The memory per key at the maximum load factor. */
 const KEY_BYTES = 32
 
 /** A hash table with open addressing and linear probing. */
 class Table {
-  #words = new Int32Array(SLOTS_MIN * DIGEST_WORDS)
+  #words = new Int32Array(SLOTS_MIN * KEY_DIGEST_WORDS)
   /** The offset plus one; 0 marks a free slot. */
   #offsets = new Float64Array(SLOTS_MIN)
   #size = 0
@@ -28,9 +28,9 @@ class Table {
     const isNew = this.#offsets[slot] === 0
     this.#offsets[slot] = offset + 1
     if (!isNew) return false
-    this.#words.set(words, slot * DIGEST_WORDS)
+    this.#words.set(words, slot * KEY_DIGEST_WORDS)
     this.#size += 1
-    if (this.#size > this.#offsets.length * FILLED_MAX) this.#grow()
+    if (this.#size > this.#offsets.length * LOAD_FACTOR_MAX) this.#grow()
     return true
   }
 
@@ -39,7 +39,7 @@ class Table {
     const [a, b, c, d] = words as unknown as readonly [number, number, number, number]
     for (let slot = mix(a, b, c, d) & mask; ; slot = (slot + 1) & mask) {
       if (this.#offsets[slot] === 0) return slot
-      const at = slot * DIGEST_WORDS
+      const at = slot * KEY_DIGEST_WORDS
       const known = this.#words
       if (known[at] === a && known[at + 1] === b && known[at + 2] === c && known[at + 3] === d) {
         return slot
@@ -53,9 +53,9 @@ class Table {
     this.#offsets = new Float64Array(offsets.length * 2)
     for (const [i, offset] of offsets.entries()) {
       if (offset === 0) continue
-      const key = words.subarray(i * DIGEST_WORDS, (i + 1) * DIGEST_WORDS)
+      const key = words.subarray(i * KEY_DIGEST_WORDS, (i + 1) * KEY_DIGEST_WORDS)
       const slot = this.#slotOf(key)
-      this.#words.set(key, slot * DIGEST_WORDS)
+      this.#words.set(key, slot * KEY_DIGEST_WORDS)
       this.#offsets[slot] = offset
     }
   }
@@ -63,7 +63,7 @@ class Table {
 
 export class KeyOffsets {
   readonly #tables = Array.from({ length: TABLES }, () => new Table())
-  readonly #digest = new Int32Array(DIGEST_WORDS)
+  readonly #digest = new Int32Array(KEY_DIGEST_WORDS)
   #size = 0
 
   get size(): number {

@@ -17,7 +17,7 @@ import {
   lastSequenceAt,
   producerEpochAt,
   producerIdAt,
-  sequencePlus,
+  incrementSequence,
 } from '../../records/batch-header.ts'
 
 const PRODUCERS_MAX = 10_000
@@ -27,7 +27,7 @@ const AWAITED_MS = 30_000
  * How long to wait for a batch that another node rejected. Its retry arrives after the producer's backoff, at most a second. If it
  * does not, the producer has abandoned it and can continue only after an out-of-order error.
  */
-const ELSEWHERE_MS = 3_000
+const REJECTED_ELSEWHERE_WAIT_MS = 3_000
 /** After this long, the producer has given up (`delivery.timeout.ms`) and started a new epoch. */
 const KEPT_MS = 10 * 60_000
 
@@ -74,11 +74,11 @@ export class MissingBatches {
 
   #put(producerId: number, missing: Missing): void {
     this.#byProducer.delete(producerId)
-    if (this.#hasRoom(missing.sinceMs)) this.#byProducer.set(producerId, missing)
+    if (this.#makeSpace(missing.sinceMs)) this.#byProducer.set(producerId, missing)
   }
 
   /** Evicts only an entry that has gone quiet. If active producers evicted each other, none would be tracked long enough to be accepted. */
-  #hasRoom(nowMs: number): boolean {
+  #makeSpace(nowMs: number): boolean {
     if (this.#byProducer.size < PRODUCERS_MAX) return true
     for (const [oldest, { sinceMs }] of this.#byProducer) {
       return nowMs - sinceMs > AWAITED_MS && this.#byProducer.delete(oldest)
@@ -87,7 +87,7 @@ export class MissingBatches {
   }
 
   /** Call when the log has appended the batch at `at`, from a producer or from the leader. */
-  found(bytes: Uint8Array, at: number, nowMs: number): void {
+  markAppended(bytes: Uint8Array, at: number, nowMs: number): void {
     const producerId = producerIdAt(bytes, at)
     const missing = this.#byProducer.get(producerId)
     if (missing === undefined) return
@@ -95,7 +95,7 @@ export class MissingBatches {
     const isLater = producerEpochAt(bytes, at) !== missing.producerEpoch
     if (isLater || !isAfter(missing.last, last)) this.#byProducer.delete(producerId)
     else {
-      const next = sequencePlus(last, 1)
+      const next = incrementSequence(last, 1)
       this.#byProducer.set(producerId, { ...missing, next, sinceMs: nowMs, firstMs: nowMs })
     }
   }
@@ -114,7 +114,7 @@ export class MissingBatches {
   }
 
   /** The missing batch that must precede the one at `at`, if any. `error` is set while its retry is expected at any moment. */
-  before(
+  missingBefore(
     bytes: Uint8Array,
     at: number,
     nowMs: number,
@@ -133,7 +133,7 @@ export class MissingBatches {
    * another node rejected them. The wait runs from this batch's first rejection. It is longer for a producer without state, which
    * must not skip the gap.
    */
-  mayFollow(
+  mayGapStillFill(
     bytes: Uint8Array,
     at: number,
     { expected, hasState }: { readonly expected: number; readonly hasState: boolean },
@@ -146,7 +146,7 @@ export class MissingBatches {
       missing?.next === sequence &&
       missing.producerEpoch === producerEpochAt(bytes, at) &&
       nowMs - missing.sinceMs <= KEPT_MS
-    return !isKnown || nowMs - missing.firstMs <= (hasState ? ELSEWHERE_MS : AWAITED_MS)
+    return !isKnown || nowMs - missing.firstMs <= (hasState ? REJECTED_ELSEWHERE_WAIT_MS : AWAITED_MS)
   }
 }
 

@@ -7,7 +7,7 @@ import fc from 'fast-check'
 import { asOffset } from '../../base/brand.ts'
 import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchesIn } from '../../records/batch-header.ts'
+import { batchPositionsIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { BATCHES_PER_PRODUCER } from './producer-state.ts'
 import type { Partition } from '../partition.ts'
@@ -144,7 +144,7 @@ test("an idempotent producer's batches are stored exactly once and in order", as
       assert.equal(log.highWatermark, sent)
       const { chunks } = log.read({ from: log.logStart, below: asOffset(sent), maxBytes: 1e6 })
       for (const chunk of chunks) {
-        for (const at of batchesIn(chunk)) {
+        for (const at of batchPositionsIn(chunk)) {
           for (const { offset, value } of recordsOf(chunk, at)) {
             assert.equal(Buffer.from(value ?? []).toString(), String(offset))
           }

@@ -36,7 +36,7 @@ export function encodeProducerSnapshot(state: ProducerState, level: number): Uin
   const isTransactional = !state.ledger.isUnused
   const timed = isTransactional || level >= Level.PRODUCERS_APPEND_TIMES
   const batchBytes = timed ? BATCH_BYTES : BATCH_BYTES_WITHOUT_TIMES
-  const entries = [...state.toSave()]
+  const entries = [...state.snapshotEntries()]
   const section = isTransactional ? encodeTransactions(entries, state.ledger.image()) : undefined
   let bytes = HEAD_BYTES + (section?.length ?? 0) + CRC_BYTES
   for (const entry of entries) bytes += ENTRY_BYTES + entry.batches.length * batchBytes

@@ -19,7 +19,7 @@ import {
   producerEpochAt,
   producerIdAt,
   recordCountAt,
-  sequencePlus,
+  incrementSequence,
 } from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'
 import { emptyLedger, TransactionLedger } from '../transactions/ledger.ts'
@@ -107,7 +107,7 @@ export class ProducerState {
   }
 
   /** The entries for a snapshot. Includes expired producers, whose next batch would otherwise look like a gap after a restart. */
-  *toSave(): Iterable<ProducerEntry> {
+  *snapshotEntries(): Iterable<ProducerEntry> {
     yield* this.#entries.values()
     for (const entry of this.#expired.values()) {
       if (!this.#entries.has(entry.producerId)) yield entry
@@ -162,7 +162,7 @@ export class ProducerState {
       }
     }
     const previous = entry.batches.at(-1)
-    const expected = previous === undefined ? 0 : sequencePlus(previous.lastSequence, 1)
+    const expected = previous === undefined ? 0 : incrementSequence(previous.lastSequence, 1)
     if (first === expected) return NEXT
     const oldest = entry.batches[0]
     if (oldest !== undefined && this.#isEarlier(entry, first, last)) {
@@ -242,7 +242,7 @@ export class ProducerState {
     const next = batches[0]
     if (oldest === undefined || next === undefined) return
     const { firstSequence, lastSequence } = oldest
-    if (sequencePlus(lastSequence, 1) !== next.firstSequence || isBeforeMarker(entry, oldest)) {
+    if (incrementSequence(lastSequence, 1) !== next.firstSequence || isBeforeMarker(entry, oldest)) {
       this.#earlier.delete(producerId)
       return
     }
@@ -274,10 +274,10 @@ export class ProducerState {
   }
 
   /** The expected first sequence of a producer without state: where it left off if it expired in this epoch, otherwise 0. */
-  beginsAt(producerId: number, producerEpoch: number): number {
+  expectedFirstSequence(producerId: number, producerEpoch: number): number {
     const expired = this.#expired.get(producerId)
     const last = expired?.producerEpoch === producerEpoch ? expired.batches[0] : undefined
-    return last === undefined ? 0 : sequencePlus(last.lastSequence, 1)
+    return last === undefined ? 0 : incrementSequence(last.lastSequence, 1)
   }
 
   /** Forgets the batches and markers below this offset, all of which must have been observed. Repeating it costs nothing. */

@@ -7,7 +7,7 @@ import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { stampBatches } from '../../records/batch-header.ts'
-import { aloneIn, aloneOver } from '../../replicated-log/testing/alone.ts'
+import { soleVoterOf, standaloneLogHost } from '../../replicated-log/testing/alone.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { MemoryStore } from '../../storage/testing/memory-store.ts'
 import { StoreError } from '../../storage/store.ts'
@@ -170,12 +170,12 @@ test('a deletion interrupted by shutdown keeps the records, and with them the pr
 
 test('the log start does not move once producer state can no longer be saved', async () => {
   const store = new MemoryStore()
-  const host = aloneOver(store)
+  const host = standaloneLogHost(store)
   const opened = await host.open({
     id: asLogId('t-0'),
     directory: 't-0',
     config: { segmentBytes: 1e6, segmentMs: 1e9, indexIntervalBytes: 4096 },
-    voters: aloneIn(store),
+    voters: soleVoterOf(store),
   })
   const { partition } = fixture({ log: opened })
   await produced(partition, batchOf(['a'], producer(0))).completed
@@ -231,16 +231,16 @@ test('an idle partition gets a snapshot, a busy one does not', async () => {
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
   const append = () => produced(partition, batchOf(['x'.repeat(700_000)])).completed
   await append()
-  partition.producers.saveWhereResting()
+  partition.producers.snapshotIfIdle()
   await append()
-  partition.producers.saveWhereResting()
+  partition.producers.snapshotIfIdle()
   assert.equal(await latest(), undefined)
-  partition.producers.saveWhereResting()
+  partition.producers.snapshotIfIdle()
   assert.equal(await latest(), 2)
-  partition.producers.saveWhereResting()
+  partition.producers.snapshotIfIdle()
   await append()
-  partition.producers.saveWhereResting()
-  partition.producers.saveWhereResting()
+  partition.producers.snapshotIfIdle()
+  partition.producers.snapshotIfIdle()
   assert.equal(await latest(), 2)
 })
 
@@ -348,11 +348,11 @@ test('a deletion interrupted by a leader change leaves no valid snapshot', async
 
 test('the log start moves once the disk has space again, even without appends', async () => {
   const store = new MemoryStore()
-  const log = await aloneOver(store).open({
+  const log = await standaloneLogHost(store).open({
     id: asLogId('t-0'),
     directory: 't-0',
     config: { segmentBytes: 1e6, segmentMs: 1e9, indexIntervalBytes: 4096 },
-    voters: aloneIn(store),
+    voters: soleVoterOf(store),
   })
   const { partition } = fixture({ log })
   for (let i = 0; i < 3; i++) await produced(partition, batchOf(['a'], producer(i))).completed
@@ -370,7 +370,7 @@ test('the log start moves once the disk has space again, even without appends', 
   assert.ok(!isMoved)
   isFull = false
   // Housekeeping calls this periodically.
-  partition.producers.saveWhereResting()
+  partition.producers.snapshotIfIdle()
   await turns()
   assert.ok(isMoved)
   assert.equal(log.logStart, 2)

@@ -18,14 +18,14 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { runLimited } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { ProducerState } from './producer-state.ts'
-import { readOrSkip, SavedProducers } from './saved-producers.ts'
+import { readOrSkip, ProducerSnapshots } from './saved-producers.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
 /** A restart replays at most about this much per partition. */
 const SNAPSHOT_BYTES = 16 * 1024 * 1024
 const SNAPSHOT_BATCHES = 10_000
 /** The snapshot threshold for an idle partition. */
-const RESTING_SNAPSHOT_BYTES = 1024 * 1024
+const IDLE_SNAPSHOT_BYTES = 1024 * 1024
 /** At close, less than this is not worth a file. */
 const CLOSE_SNAPSHOT_BYTES = 256 * 1024
 /** The minimum delay before a failed rebuild is retried on demand. */
@@ -40,10 +40,10 @@ export class ProducerTracker {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #rebuilds: Limiter
-  readonly #snapshots: SavedProducers
+  readonly #snapshots: ProducerSnapshots
   readonly #onLoaded: (() => void) | undefined
   /** Wall-clock minus monotonic time at construction, so that expiry is immune to clock jumps. */
-  readonly #beganMs: number
+  readonly #wallClockOffsetMs: number
   /** The state covers the log up to here, exclusive. */
   #next: Offset = asOffset(0)
   #isLoaded = false
@@ -51,7 +51,7 @@ export class ProducerTracker {
   #loadedSinceMs = 0
   #closed = false
   /** A durable snapshot that can never be truncated covers the log below this offset. */
-  #keptTo: Offset = asOffset(0)
+  #snapshotCoversTo: Offset = asOffset(0)
   /** Monotonic time at which the last rebuild failed. */
   #failedAtMs: number | undefined
   #failedWithoutTransactions = false
@@ -82,8 +82,8 @@ export class ProducerTracker {
     this.#clock = options.clock
     this.#logger = options.logger
     this.#rebuilds = options.rebuilds
-    this.#snapshots = new SavedProducers(options.log, options.logger, options.formatLevel)
-    this.#beganMs = options.clock.nowMs() - options.clock.monotonicMs()
+    this.#snapshots = new ProducerSnapshots(options.log, options.logger, options.formatLevel)
+    this.#wallClockOffsetMs = options.clock.nowMs() - options.clock.monotonicMs()
     this.judge = new SequenceValidator({
       log: options.log,
       state: this.state,
@@ -127,11 +127,11 @@ export class ProducerTracker {
 
   onAppended(batches: Uint8Array): void {
     // A rebuild reads up to the log end, so it also picks up these batches.
-    if (!this.#isLoaded) return this.#lookAgain()
+    if (!this.#isLoaded) return this.#checkAwaitedSnapshot()
     const nowMs = this.#nowMs()
     for (let at = 0; at < batches.length; at = batchEnd(batches, at)) {
       this.state.observe(batches, at, nowMs)
-      this.judge.appended(batches, at, nowMs)
+      this.judge.onBatchAppended(batches, at, nowMs)
       this.#batchesSinceSnapshot++
       this.#next = nextOffsetAt(batches, at)
     }
@@ -144,7 +144,7 @@ export class ProducerTracker {
   onTruncated(to: Position): void {
     // No rebuild is needed if the truncation removed only an epoch start and no applied batch.
     if (this.#isLoaded && this.#next <= to.offset && to.epoch !== NO_EPOCH) return
-    if (this.#isLoaded) this.judge.lost(to.offset)
+    if (this.#isLoaded) this.judge.markTruncatedMissing(to.offset)
     this.#startRebuild()
   }
 
@@ -152,13 +152,13 @@ export class ProducerTracker {
    * Call periodically. Snapshots an idle partition that has grown since its last snapshot, so that a restart has little to replay
    * even after a kill.
    */
-  saveWhereResting(): void {
+  snapshotIfIdle(): void {
     // A log start move may be waiting for disk space, and without appends nothing else would wake it.
     this.#wake()
     const bytes = this.#bytesSinceSnapshot
     const resting = bytes === this.#bytesWhenChecked
     this.#bytesWhenChecked = bytes
-    if (this.#isLoaded && resting && bytes >= RESTING_SNAPSHOT_BYTES) this.#saveSnapshotLater()
+    if (this.#isLoaded && resting && bytes >= IDLE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
   }
 
   /**
@@ -175,10 +175,10 @@ export class ProducerTracker {
    * Call before deleting the records below `offset`. Saves a snapshot that covers them, or a restart would treat their retries as new
    * batches. Returns false if the snapshot could not be made durable.
    */
-  async keepPast(offset: Offset): Promise<boolean> {
+  async ensureSnapshotCovers(offset: Offset): Promise<boolean> {
     await this.settled()
     // If the log is unreadable there is no state to save, and idempotent producers are rejected anyway.
-    return !this.#isLoaded || this.state.isEmpty || (await this.#keep(offset))
+    return !this.#isLoaded || this.state.isEmpty || (await this.#ensureSnapshot(offset))
   }
 
   /**
@@ -186,8 +186,8 @@ export class ProducerTracker {
    * already. Otherwise resolves, without a time limit, once there is one or none can be made.
    */
   beforeLogStart(offset: Offset): Promise<void> | undefined {
-    if (offset <= this.#keptTo) return undefined
-    return this.#keepWhenCommitted(offset)
+    if (offset <= this.#snapshotCoversTo) return undefined
+    return this.#ensureSnapshotWhenCommitted(offset)
   }
 
   /** Called when a follower must be installed and no snapshot could be read. One is saved if this replica's state is loaded. */
@@ -202,25 +202,25 @@ export class ProducerTracker {
   }
 
   onRoleChanged(): void {
-    this.#lookAgain()
+    this.#checkAwaitedSnapshot()
   }
 
   /** Rebuilds once the log has reached the awaited snapshot's position, or has diverged past it. */
-  #lookAgain(): void {
+  #checkAwaitedSnapshot(): void {
     const { logEnd } = this.#log
     if (this.#awaited === undefined) return
     if (comparePositions(this.#awaited, logEnd) > 0) return
     this.#startRebuild()
   }
 
-  async #keepWhenCommitted(offset: Offset): Promise<void> {
+  async #ensureSnapshotWhenCommitted(offset: Offset): Promise<void> {
     for (;;) {
       await this.settled()
       // The process is shutting down. Never resolve, so that the log start stays where it is.
       if (this.#closed) return new Promise<void>(() => {})
-      if (offset <= this.#keptTo || this.#coversWithoutState) return
+      if (offset <= this.#snapshotCoversTo || this.#coversWithoutState) return
       const rebuild = this.#rebuild
-      if (this.#log.highWatermark >= offset && (await this.#keep(offset))) return
+      if (this.#log.highWatermark >= offset && (await this.#ensureSnapshot(offset))) return
       if (rebuild !== this.#rebuild) continue
       // Wait for the commit, for disk space, or for another replica to repair the unreadable data.
       await new Promise<void>((resolve) => this.#waiting.push(resolve))
@@ -228,7 +228,7 @@ export class ProducerTracker {
   }
 
   /** Ensures a committed snapshot at or above `offset`. Returns false if the disk is full or the log was truncated meanwhile. */
-  async #keep(offset: Offset): Promise<boolean> {
+  async #ensureSnapshot(offset: Offset): Promise<boolean> {
     const rebuild = this.#rebuild
     let found = await this.#snapshots.committed(offset)
     if (found === undefined && this.#isLoaded && (await this.#saveCommitted())) {
@@ -236,7 +236,7 @@ export class ProducerTracker {
       found = await this.#snapshots.committed(offset)
     }
     if (found === undefined || rebuild !== this.#rebuild) return false
-    if (found > this.#keptTo) this.#keptTo = found
+    if (found > this.#snapshotCoversTo) this.#snapshotCoversTo = found
     return true
   }
 
@@ -294,7 +294,7 @@ export class ProducerTracker {
 
   /** Milliseconds since 1970, ignoring any clock jumps since construction. */
   #nowMs(): number {
-    return this.#beganMs + this.#clock.monotonicMs()
+    return this.#wallClockOffsetMs + this.#clock.monotonicMs()
   }
 
   #startRebuild(): void {
@@ -303,7 +303,7 @@ export class ProducerTracker {
     this.#failedAtMs = undefined
     this.#awaited = undefined
     const rebuild = ++this.#rebuild
-    if (this.#keptTo > this.#log.logEnd.offset) this.#keptTo = asOffset(0)
+    if (this.#snapshotCoversTo > this.#log.logEnd.offset) this.#snapshotCoversTo = asOffset(0)
     this.#wake()
     // A log that was never written loads at once. (A log that was deleted up to its end may still have state in a snapshot.)
     if (this.#log.logEnd.offset === 0) {
@@ -327,10 +327,10 @@ export class ProducerTracker {
     if (rebuild !== this.#rebuild) return
     if (known.kind === 'awaited') {
       this.#awaited = known.at
-      return this.#lookAgain()
+      return this.#checkAwaitedSnapshot()
     }
     // `onSnapshot` restarts the rebuild when the leader's snapshot arrives.
-    if (known.kind === 'damaged' && this.#log.localStart > 0 && this.#giveUp()) return
+    if (known.kind === 'damaged' && this.#log.localStart > 0 && this.#reportLostState()) return
     this.state.clear()
     let next = asOffset(this.#log.localStart)
     const { tombstonesRemovedBelow } = this.#log
@@ -351,7 +351,7 @@ export class ProducerTracker {
   }
 
   /** Reports that the state below the log start is lost. Returns true if the leader will send its snapshot. */
-  #giveUp(): boolean {
+  #reportLostState(): boolean {
     const comes = this.#log.needSnapshot()
     this.#logger.error('this replica lost the idempotent producer state for records below the log start offset', {
       logStart: this.#log.logStart,

@@ -15,7 +15,7 @@ import {
 import { ProducerState } from './producer-state.ts'
 import { emptyLedger } from '../transactions/ledger.ts'
 
-export type Restored =
+export type ProducerSnapshotLookup =
   | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
   | { readonly kind: 'awaited'; readonly at: Position }
   | { readonly kind: 'damaged' }
@@ -24,7 +24,7 @@ export type Restored =
 
 const READ_BYTES = 4 * 1024 * 1024
 
-export class SavedProducers {
+export class ProducerSnapshots {
   readonly #log: ReplicatedLog
   readonly #logger: Logger
   readonly #formatLevel: () => number
@@ -39,7 +39,7 @@ export class SavedProducers {
   }
 
   /** Finds the newest intact snapshot whose position is in the log. */
-  async newest(): Promise<Restored> {
+  async newest(): Promise<ProducerSnapshotLookup> {
     const { held, ahead, read } = await this.#log.snapshots.survey()
     for (const at of held.toReversed()) {
       const snapshot = await read(at)

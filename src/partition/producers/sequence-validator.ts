@@ -16,7 +16,7 @@ export type ProducerCheck =
   /** The batch follows one that was rejected and will be retried. */
   | { readonly kind: 'early'; readonly error: ErrorCode; readonly detail: string }
 
-export interface SequenceJudgeOptions {
+export interface SequenceValidatorOptions {
   readonly log: Pick<ReplicatedLog, 'role'>
   readonly state: ProducerState
   /** Whether the state covers the whole log. */
@@ -25,10 +25,10 @@ export interface SequenceJudgeOptions {
 }
 
 export class SequenceValidator {
-  readonly #options: SequenceJudgeOptions
+  readonly #options: SequenceValidatorOptions
   readonly #missing = new MissingBatches()
 
-  constructor(options: SequenceJudgeOptions) {
+  constructor(options: SequenceValidatorOptions) {
     this.#options = options
   }
 
@@ -43,16 +43,16 @@ export class SequenceValidator {
     const expected =
       verdict.kind === 'out-of-order'
         ? verdict.expected
-        : this.#options.state.beginsAt(producerId, producerEpochAt(batch, 0))
+        : this.#options.state.expectedFirstSequence(producerId, producerEpochAt(batch, 0))
     if (isKnown) this.#missing.forgetBefore(producerId, expected)
-    const missing = this.#missing.before(batch, 0, nowMs)
+    const missing = this.#missing.missingBefore(batch, 0, nowMs)
     if (missing !== undefined) {
       const { sequence, error } = missing
       if (error !== undefined) return early(sequence, error)
       return isKnown ? verdict : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
     }
     const othersLed = this.#options.log.role.epoch > FIRST_EPOCH
-    return othersLed && this.#missing.mayFollow(batch, 0, { expected, hasState: isKnown }, nowMs)
+    return othersLed && this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown }, nowMs)
       ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       : verdict
   }
@@ -61,7 +61,7 @@ export class SequenceValidator {
    * Records that a batch was rejected and may be accepted on retry. `error` is the producer's error code if it is transient. Batches
    * without a producer id are ignored.
    */
-  refused(batch: Uint8Array, error: ErrorCode | undefined): void {
+  onRejected(batch: Uint8Array, error: ErrorCode | undefined): void {
     const producerId = producerIdAt(batch, 0)
     if (producerId < 0) return
     if (this.isWritten(batch)) return
@@ -77,7 +77,7 @@ export class SequenceValidator {
     return kind === 'duplicate' || kind === 'old-duplicate'
   }
 
-  lost(from: Offset): void {
+  markTruncatedMissing(from: Offset): void {
     const sinceMs = this.#options.nowMs()
     const error = ErrorCode.NOT_LEADER_OR_FOLLOWER
     for (const { producerId, producerEpoch, batches } of this.#options.state.entries()) {
@@ -90,9 +90,9 @@ export class SequenceValidator {
   }
 
   /** Call after a batch was appended and applied to the producer state. */
-  appended(batches: Uint8Array, at: number, nowMs: number): void {
+  onBatchAppended(batches: Uint8Array, at: number, nowMs: number): void {
     if (this.#missing.size === 0) return
-    if (!isControlAt(batches, at)) return this.#missing.found(batches, at, nowMs)
+    if (!isControlAt(batches, at)) return this.#missing.markAppended(batches, at, nowMs)
     // Missing batches of an ended transaction will never arrive. A marker that started a new epoch ended only earlier epochs.
     const producerId = producerIdAt(batches, at)
     const epoch = producerEpochAt(batches, at)

@@ -6,7 +6,7 @@ import type { Offset } from '../../base/brand.ts'
 import type { Clock } from '../../env/env.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 
-export class FutureSegments {
+export class FutureTimestampClamp {
   readonly #clock: Clock
   /** By segment end offset, the wall-clock time by which the segment had been written. */
   #writtenMs: ReadonlyMap<Offset, number> = new Map()

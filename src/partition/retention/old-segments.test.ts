@@ -126,12 +126,12 @@ test('a full disk deletes half of its tiered segments, and then half of the rest
   const { log, partition, bucket, starts } = await tiered(4, { 'local.retention.ms': -1 })
   const all = bucket.segments
   bucket.keep(all, 2)
-  await partition.makeRoom()
+  await partition.freeDiskSpace()
   assert.deepEqual(starts(), [0, 0])
   bucket.keep(all)
   log.loseLeadership()
   for (const start of [2, 3, 4, 4]) {
-    await partition.makeRoom()
+    await partition.freeDiskSpace()
     assert.deepEqual(starts(), [0, start])
   }
 })

@@ -11,8 +11,8 @@ import type { Clock } from '../../env/env.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
-import { FutureSegments } from './future-segments.ts'
-import { bytesOfSegments, retainedFrom, RetentionWalk } from './retention.ts'
+import { FutureTimestampClamp } from './future-segments.ts'
+import { bytesOfSegments, logStartAfterRetention, RetentionWalk } from './retention.ts'
 import { UntimedSegments } from './untimed-segments.ts'
 
 type Limits = Pick<TopicConfigs, 'retention.bytes' | 'retention.ms'>
@@ -25,37 +25,37 @@ type LocalLimits = Limits &
 /** The parts of the replica that retention reads. */
 type Replica = Pick<ReplicatedLog, 'epochs' | 'highWatermark' | 'localStart' | 'logEnd' | 'logStart' | 'segments'>
 
-export class OldSegments {
+export class SegmentRetention {
   readonly #log: Replica
   readonly #clock: Clock
-  readonly #older: RemoteLog | undefined
+  readonly #remoteLog: RemoteLog | undefined
   readonly #untimed: UntimedSegments
-  readonly #future: FutureSegments
+  readonly #future: FutureTimestampClamp
   /** Tracks the segments without timestamps in tiered storage. */
-  readonly #untimedOlder: UntimedSegments
+  readonly #untimedTiered: UntimedSegments
   /** Caches the first tiered segment while the tier's start is unchanged. Usually it alone shows that nothing has expired. */
   #first: { readonly start: Offset; readonly segment: SegmentInfo } | undefined
 
   constructor(log: Replica, clock: Clock, older: RemoteLog | undefined) {
     this.#log = log
     this.#clock = clock
-    this.#older = older
+    this.#remoteLog = older
     this.#untimed = new UntimedSegments(clock)
-    this.#future = new FutureSegments(clock)
-    this.#untimedOlder = new UntimedSegments(clock)
+    this.#future = new FutureTimestampClamp(clock)
+    this.#untimedTiered = new UntimedSegments(clock)
   }
 
   /** Tracks the age of segments without timestamps. Call it periodically, on followers too, since they may become leader. */
-  look(): void {
-    this.#untimed.look(this.#log.segments())
+  trackUntimedSegments(): void {
+    this.#untimed.track(this.#log.segments())
   }
 
   /**
    * The offset up to which this replica may delete local segments, because they are tiered and past `local.retention.*`. Undefined if
    * there are none, or it cannot be determined now.
    */
-  toRelease(config: LocalLimits): Offset | undefined {
-    return this.#pastLocalRetention(config, this.#alsoInBucket())
+  localRetentionEnd(config: LocalLimits): Offset | undefined {
+    return this.#pastLocalRetention(config, this.#tieredEnd())
   }
 
   /**
@@ -75,7 +75,7 @@ export class OldSegments {
     const segments = this.#future.clamped(this.#log.segments())
     if (upTo === undefined) return undefined
     const limits = localRetentionOf(config)
-    return retainedFrom({
+    return logStartAfterRetention({
       retentionMs: limits.ms,
       retentionBytes: limits.bytes,
       segments,
@@ -88,40 +88,40 @@ export class OldSegments {
 
   /** The end of tiered storage. A new replica may skip the records below it (KIP-1023). */
   remoteEnd(config: LocalLimits): Offset | undefined {
-    const end = isCopied(config) ? this.#alsoInBucket() : undefined
+    const end = isCopied(config) ? this.#tieredEnd() : undefined
     // A new leader's high watermark may lag, and a replica must not be installed at an offset between two tiered objects.
-    return end === this.#older?.state?.end.offset ? end : undefined
+    return end === this.#remoteLog?.state?.end.offset ? end : undefined
   }
 
   /** For a full disk: the end of the older half of the local segments that are also tiered, regardless of `local.retention.*`. */
-  toMakeRoom(): Offset | undefined {
-    const upTo = this.#alsoInBucket()
+  diskFullReleaseEnd(): Offset | undefined {
+    const upTo = this.#tieredEnd()
     if (upTo === undefined) return undefined
     const there = this.#log.segments().filter(({ endOffset }) => endOffset <= upTo)
     return there[Math.ceil(there.length / 2) - 1]?.endOffset
   }
 
   /**
-   * How far local segments may be deleted, after reads from the object store have confirmed their copies. `wanted` is `toRelease` or
-   * `toMakeRoom`, and is called again after the reads, since the log and its configs may have changed. Undefined if nothing may be
-   * deleted.
+   * How far local segments may be deleted, after reads from the object store have confirmed their copies. `wanted` is `localRetentionEnd`
+   * or `diskFullReleaseEnd`, and is called again after the reads, since the log and its configs may have changed. Undefined if nothing may
+   * be deleted.
    */
   async verified(wanted: () => Offset | undefined): Promise<Offset | undefined> {
     const asked = wanted()
-    if (asked === undefined || this.#older === undefined) return undefined
+    if (asked === undefined || this.#remoteLog === undefined) return undefined
     const from = asOffset(Math.max(this.#log.localStart, this.#log.logStart))
-    const proven = await this.#older.verifiedUpTo(from, asked)
+    const proven = await this.#remoteLog.verifiedUpTo(from, asked)
     const limit = Math.min(proven, wanted() ?? -1)
     const to = this.#log.segments().findLast(({ endOffset }) => endOffset <= limit)?.endOffset
     if (to === undefined || to <= this.#log.localStart) return undefined
-    assert(to <= (this.#alsoInBucket() ?? -1), 'a release of records that are not in the bucket')
+    assert(to <= (this.#tieredEnd() ?? -1), 'a release of records that are not in the bucket')
     return to
   }
 
   /** The offset below which this replica's committed records are also in tiered storage. */
-  #alsoInBucket(): Offset | undefined {
-    const state = this.#older?.state
-    if (state === undefined || !this.#isSafe(state)) return undefined
+  #tieredEnd(): Offset | undefined {
+    const state = this.#remoteLog?.state
+    if (state === undefined || !this.#tierMatchesLog(state)) return undefined
     const { highWatermark } = this.#log
     const { offset } = state.end
     return offset < highWatermark ? offset : highWatermark
@@ -141,19 +141,19 @@ export class OldSegments {
       untimedAgeMs: (segment: SegmentInfo) => this.#untimedAgeMs(segment),
     }
     if (rules.retentionMs < 0 && rules.retentionBytes < 0) return undefined
-    if (localStart <= logStart) return retainedFrom({ ...rules, segments, logStart, highWatermark })
-    const state = this.#older?.state
+    if (localStart <= logStart) return logStartAfterRetention({ ...rules, segments, logStart, highWatermark })
+    const state = this.#remoteLog?.state
     // Wait until the metadata locates the records below the local log start, or the leader has removed lost records from the tier.
-    if (state === undefined || !this.#isSafe(state)) return undefined
+    if (state === undefined || !this.#tierMatchesLog(state)) return undefined
     const own = segments.flatMap((segment) => beyond(segment, state.end.offset))
     const bytes = state.bytes + bytesOfSegments(own)
-    const walk = await this.#throughOlder(state, () => new RetentionWalk({ ...rules, bytes, upTo: highWatermark }))
+    const walk = await this.#walkTiered(state, () => new RetentionWalk({ ...rules, bytes, upTo: highWatermark }))
     walk?.through(own)
     return walk !== undefined && walk.end > logStart ? walk.end : undefined
   }
 
   /** Applies retention to the tiered segments. Undefined if the first one is retained, or the tier changed meanwhile. */
-  async #throughOlder(state: TierState, newWalk: () => RetentionWalk): Promise<RetentionWalk | undefined> {
+  async #walkTiered(state: TierState, newWalk: () => RetentionWalk): Promise<RetentionWalk | undefined> {
     const { start, end, bytes, manifest } = state
     const first = this.#first
     if (first?.start === start && !newWalk().passes(first.segment)) return undefined
@@ -165,7 +165,7 @@ export class OldSegments {
     }
     let walk = newWalk()
     let seen: SegmentInfo[] = []
-    await this.#older?.oldest((segment) => {
+    await this.#remoteLog?.oldest((segment) => {
       // The listing restarts from the beginning after a retry, so restart the walk too.
       if (segment.baseOffset <= (seen.at(-1)?.baseOffset ?? -1)) {
         walk = newWalk()
@@ -174,22 +174,22 @@ export class OldSegments {
       seen.push(segment)
       return walk.passes(segment)
     })
-    this.#untimedOlder.look(seen)
+    this.#untimedTiered.track(seen)
     const [oldest] = seen
     this.#first = oldest === undefined ? undefined : { start, segment: oldest }
     // Discard the result if the manifest changed, because its size and its segments would not match.
-    return this.#older?.state?.manifest === manifest ? walk : undefined
+    return this.#remoteLog?.state?.manifest === manifest ? walk : undefined
   }
 
   #untimedAgeMs(segment: SegmentInfo): number {
-    return Math.max(this.#untimed.ageMs(segment), this.#untimedOlder.ageMs(segment))
+    return Math.max(this.#untimed.ageMs(segment), this.#untimedTiered.ageMs(segment))
   }
 
   /**
    * True if tiered storage has the same records as this log, from the local log start on. After an accepted data loss, the log may
    * have different records at these offsets (law R1).
    */
-  #isSafe({ start, end }: TierState): boolean {
+  #tierMatchesLog({ start, end }: TierState): boolean {
     const { epochs, localStart, logEnd } = this.#log
     return start <= localStart && end.offset >= localStart && epochs.holds(end, logEnd.offset)
   }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
-import { retainedFrom } from './retention.ts'
+import { logStartAfterRetention } from './retention.ts'
 import { UntimedSegments } from './untimed-segments.ts'
 
 const segment = (base: number, end: number, maxTimestampMs: number, bytes = 100) => ({
@@ -26,48 +26,48 @@ const base = {
 }
 
 test('without limits nothing is deleted', () => {
-  assert.equal(retainedFrom({ ...base, nowMs: 1e15 }), undefined)
+  assert.equal(logStartAfterRetention({ ...base, nowMs: 1e15 }), undefined)
 })
 
 test('by time: a segment is deleted when its newest record is older than retention.ms', () => {
-  assert.equal(retainedFrom({ ...base, retentionMs: 2000 }), undefined)
-  assert.equal(retainedFrom({ ...base, retentionMs: 1999 }), 10)
-  assert.equal(retainedFrom({ ...base, retentionMs: 999 }), 20)
-  assert.equal(retainedFrom({ ...base, nowMs: 4000, retentionMs: 999 }), 25)
+  assert.equal(logStartAfterRetention({ ...base, retentionMs: 2000 }), undefined)
+  assert.equal(logStartAfterRetention({ ...base, retentionMs: 1999 }), 10)
+  assert.equal(logStartAfterRetention({ ...base, retentionMs: 999 }), 20)
+  assert.equal(logStartAfterRetention({ ...base, nowMs: 4000, retentionMs: 999 }), 25)
 })
 
 test('by size: the oldest segments are deleted while at least retention.bytes remain', () => {
-  assert.equal(retainedFrom({ ...base, retentionBytes: 151 }), undefined)
-  assert.equal(retainedFrom({ ...base, retentionBytes: 150 }), 10)
-  assert.equal(retainedFrom({ ...base, retentionBytes: 50 }), 20)
-  assert.equal(retainedFrom({ ...base, retentionBytes: 0 }), 25)
+  assert.equal(logStartAfterRetention({ ...base, retentionBytes: 151 }), undefined)
+  assert.equal(logStartAfterRetention({ ...base, retentionBytes: 150 }), 10)
+  assert.equal(logStartAfterRetention({ ...base, retentionBytes: 50 }), 20)
+  assert.equal(logStartAfterRetention({ ...base, retentionBytes: 0 }), 25)
 })
 
 test('nothing above the high watermark is deleted, and a recent segment protects expired ones after it', () => {
-  assert.equal(retainedFrom({ ...base, nowMs: 1e9, retentionMs: 0, highWatermark: asOffset(19) }), 10)
+  assert.equal(logStartAfterRetention({ ...base, nowMs: 1e9, retentionMs: 0, highWatermark: asOffset(19) }), 10)
   const mixed = [segment(0, 10, 5000), segment(10, 20, 1000), segment(20, 25, 6000)]
-  assert.equal(retainedFrom({ ...base, segments: mixed, nowMs: 6000, retentionMs: 2000 }), undefined)
+  assert.equal(logStartAfterRetention({ ...base, segments: mixed, nowMs: 6000, retentionMs: 2000 }), undefined)
 })
 
 test('a log start inside a segment stays until that whole segment is deleted', () => {
-  assert.equal(retainedFrom({ ...base, logStart: asOffset(5), retentionMs: 2000 }), undefined)
-  assert.equal(retainedFrom({ ...base, logStart: asOffset(5), retentionMs: 1999 }), 10)
+  assert.equal(logStartAfterRetention({ ...base, logStart: asOffset(5), retentionMs: 2000 }), undefined)
+  assert.equal(logStartAfterRetention({ ...base, logStart: asOffset(5), retentionMs: 1999 }), 10)
 })
 
 test('a segment emptied by compaction is deleted with the next one, and blocks none', () => {
   const compacted = [segment(0, 10, -1), segment(10, 20, 2000), segment(20, 25, 6000)]
   const input = { ...base, segments: compacted, nowMs: 6000 }
-  assert.equal(retainedFrom({ ...input, retentionMs: 3999 }), 20)
-  assert.equal(retainedFrom({ ...input, retentionMs: 4000 }), undefined)
-  assert.equal(retainedFrom({ ...input, retentionMs: 4000, retentionBytes: 100 }), 20)
-  assert.equal(retainedFrom({ ...input, retentionMs: 4000, retentionBytes: 201 }), undefined)
+  assert.equal(logStartAfterRetention({ ...input, retentionMs: 3999 }), 20)
+  assert.equal(logStartAfterRetention({ ...input, retentionMs: 4000 }), undefined)
+  assert.equal(logStartAfterRetention({ ...input, retentionMs: 4000, retentionBytes: 100 }), 20)
+  assert.equal(logStartAfterRetention({ ...input, retentionMs: 4000, retentionBytes: 201 }), undefined)
 })
 
 test('new records without a timestamp are not deleted with a backfill that follows them', () => {
   const segments = [{ ...segment(0, 10, -1), firstTimestampMs: -1 }, segment(10, 20, 2000)]
   const input = { ...base, segments, nowMs: 6000, retentionMs: 1000 }
-  assert.equal(retainedFrom({ ...input, untimedAgeMs: () => 1000 }), undefined)
-  assert.equal(retainedFrom({ ...input, untimedAgeMs: () => 1001 }), 20)
+  assert.equal(logStartAfterRetention({ ...input, untimedAgeMs: () => 1000 }), undefined)
+  assert.equal(logStartAfterRetention({ ...input, untimedAgeMs: () => 1001 }), 20)
 })
 
 test('records without a timestamp expire once their segment has been seen for longer than retention.ms', async () => {
@@ -77,9 +77,9 @@ test('records without a timestamp expire once their segment has been seen for lo
   const beganMs = time.clock.nowMs()
   const retained = async (nowMs: number, ...all: readonly SegmentInfo[]) => {
     await time.advance(beganMs + nowMs - time.clock.nowMs())
-    seen.look(all)
+    seen.track(all)
     const untimedAgeMs = (of: SegmentInfo) => seen.ageMs(of)
-    return retainedFrom({ ...base, segments: all, untimedAgeMs, retentionMs: 1000 })
+    return logStartAfterRetention({ ...base, segments: all, untimedAgeMs, retentionMs: 1000 })
   }
   assert.equal(await retained(0, ended, segment(10, 15, -1)), undefined)
   assert.equal(await retained(1000, ended, segment(10, 20, -1)), undefined)
@@ -96,8 +96,8 @@ test('records without a timestamp from before startup take the age of their file
   const old = { ...segment(0, 10, -1), writtenMs: nowMs - 1001 }
   // A write time in the future, after the clock was set back, is ignored.
   const future = { ...segment(10, 20, -1), writtenMs: nowMs + 5000 }
-  seen.look([old, future])
+  seen.track([old, future])
   assert.deepEqual([seen.ageMs(old), seen.ageMs(future)], [1001, 0])
   const input = { ...base, segments: [old, future], untimedAgeMs: (of: SegmentInfo) => seen.ageMs(of) }
-  assert.equal(retainedFrom({ ...input, retentionMs: 1000 }), 10)
+  assert.equal(logStartAfterRetention({ ...input, retentionMs: 1000 }), 10)
 })

@@ -30,7 +30,7 @@ export interface RetentionInput extends Omit<RetentionRules, 'bytes' | 'upTo'> {
 }
 
 /** The new log start offset, or undefined if nothing has expired. Only whole segments below the high watermark are deleted. */
-export function retainedFrom(input: RetentionInput): Offset | undefined {
+export function logStartAfterRetention(input: RetentionInput): Offset | undefined {
   const { segments, logStart, highWatermark } = input
   const walk = new RetentionWalk({ ...input, bytes: bytesOfSegments(segments), upTo: highWatermark })
   walk.through(segments)

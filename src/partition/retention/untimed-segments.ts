@@ -16,7 +16,7 @@ export class UntimedSegments {
   }
 
   /** Call periodically with the log's segments. */
-  look(segments: readonly SegmentInfo[]): void {
+  track(segments: readonly SegmentInfo[]): void {
     const untimed = segments.filter(({ maxTimestampMs, bytes }) => maxTimestampMs < 0 && bytes > 0)
     if (untimed.length === 0 && this.#sinceMs.size === 0) return
     this.#sinceMs = new Map(

@@ -6,9 +6,9 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { commitErrorCode } from '../errors.ts'
-import type { FetchAnswer, FetchRequest } from '../fetch.ts'
+import type { PartitionFetchResult, FetchRequest } from '../fetch.ts'
 import type { Partition } from '../partition.ts'
-import { onceSafe, type ProduceAccepted } from '../produce.ts'
+import { onceAcknowledgeable, type ProduceAccepted } from '../produce.ts'
 import { request } from './fixture.ts'
 
 export const producer = (baseSequence: number, producerEpoch = 0) => ({
@@ -29,7 +29,7 @@ export function produced(
 /** Resolves with the error code of the batch's commit. */
 export function completed(partition: Partition, accepted: ProduceAccepted): Promise<ErrorCode> {
   return new Promise((settle) => {
-    onceSafe(partition.log, accepted, (outcome) => settle(commitErrorCode(outcome)))
+    onceAcknowledgeable(partition.log, accepted, (outcome) => settle(commitErrorCode(outcome)))
   })
 }
 
@@ -48,12 +48,12 @@ export const at = (fetchOffset: number, changes: Partial<FetchRequest> = {}): Fe
   ...changes,
 })
 
-export async function values(answer: FetchAnswer | Promise<FetchAnswer>): Promise<string[]> {
+export async function values(answer: PartitionFetchResult | Promise<PartitionFetchResult>): Promise<string[]> {
   const { error, records } = await answer
   assert.equal(error, ErrorCode.NONE)
   const out: string[] = []
   for (const chunk of records?.chunks ?? []) {
-    for (const place of header.batchesIn(chunk)) {
+    for (const place of header.batchPositionsIn(chunk)) {
       for (const { offset, value } of recordsOf(chunk, place)) {
         out.push(`${offset}:${Buffer.from(value ?? []).toString()}`)
       }
@@ -62,4 +62,5 @@ export async function values(answer: FetchAnswer | Promise<FetchAnswer>): Promis
   return out
 }
 
-export const errorOf = async (answer: FetchAnswer | Promise<FetchAnswer>): Promise<number> => (await answer).error
+export const errorOf = async (answer: PartitionFetchResult | Promise<PartitionFetchResult>): Promise<number> =>
+  (await answer).error

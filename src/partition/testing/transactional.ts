@@ -7,9 +7,9 @@ import * as header from '../../records/batch-header.ts'
 import { buildMarker, markerAt } from '../../records/markers.ts'
 import { recordsOf } from '../../records/read.ts'
 import type { TransactionMarker } from '../../replicated-log/transaction-ports.ts'
-import type { FetchAnswer } from '../fetch.ts'
+import type { PartitionFetchResult } from '../fetch.ts'
 import type { Partition } from '../partition.ts'
-import type { ProduceJoin } from '../produce.ts'
+import type { TransactionJoinOutcome } from '../produce.ts'
 import { batchOf, NOW_MS, request } from './fixture.ts'
 
 export const dataBatch = (producerId: number, value: string, baseSequence = 0, producerEpoch = 0) =>
@@ -19,13 +19,13 @@ export const markerBatch = (producerId: number, committed: boolean, producerEpoc
   buildMarker({ producerId, producerEpoch, committed, coordinatorEpoch: 1 }, NOW_MS)
 
 /** Begins a join of producer 1, which the coordinator grants at `offset` of its log. */
-export function joinAt(partition: Partition, offset: number, producerEpoch = 0): ProduceJoin {
+export function joinAt(partition: Partition, offset: number, producerEpoch = 0): TransactionJoinOutcome {
   const guard = partition.transactions.beginJoin({ producerId: 1, producerEpoch })
   assert.ok(guard !== undefined)
   return { kind: 'joined', guard, position: { coordinatorEpoch: 1, offset } }
 }
 
-export function sendBatch(partition: Partition, batch: Uint8Array, join?: ProduceJoin): ErrorCode {
+export function sendBatch(partition: Partition, batch: Uint8Array, join?: TransactionJoinOutcome): ErrorCode {
   const result = partition.produce({ ...request(batch), join })
   return result.kind === 'refused' ? result.error : ErrorCode.NONE
 }
@@ -56,12 +56,12 @@ export async function fetchCommitted(partition: Partition, from: number, maxByte
 }
 
 /** Filters one response as Kafka's consumer does. */
-function valuesOf({ records, aborted = [] }: FetchAnswer): string[] {
+function valuesOf({ records, aborted = [] }: PartitionFetchResult): string[] {
   const queue = [...aborted]
   const aborting = new Set<number>()
   const values: string[] = []
   const bytes = Buffer.concat(records?.chunks ?? [])
-  for (const at of header.batchesIn(bytes)) {
+  for (const at of header.batchPositionsIn(bytes)) {
     while ((queue[0]?.firstOffset ?? Infinity) <= header.lastOffsetAt(bytes, at)) {
       aborting.add(queue.shift()!.producerId)
     }

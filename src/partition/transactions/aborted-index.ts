@@ -11,7 +11,7 @@ import type { Position } from '../../base/position.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import * as header from '../../records/batch-header.ts'
-import { isOfTransactionAt, markerAt } from '../../records/markers.ts'
+import { isTransactionalOrControlAt, markerAt } from '../../records/markers.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
@@ -258,7 +258,7 @@ export class AbortedIndex {
   #observe(batches: Uint8Array): void {
     let last = 0
     for (let at = 0; at < batches.length; at += header.batchBytesAt(batches, at)) {
-      if (isOfTransactionAt(batches, at)) this.#observeTransactional(batches, at)
+      if (isTransactionalOrControlAt(batches, at)) this.#observeTransactional(batches, at)
       this.#batchesSinceSave++
       last = at
     }

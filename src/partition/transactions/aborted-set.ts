@@ -32,12 +32,15 @@ export class AbortedSet {
  * The aborted transactions that have a batch in `chunks`, sorted by first offset. The others are left out because compaction may have
  * removed their markers, and a consumer that never sees the marker would discard that producer's later, committed records.
  */
-export function abortedAmong(aborted: readonly AbortedRange[], chunks: readonly Uint8Array[]): readonly AbortedRange[] {
+export function abortedInChunks(
+  aborted: readonly AbortedRange[],
+  chunks: readonly Uint8Array[],
+): readonly AbortedRange[] {
   if (aborted.length === 0) return aborted
   const set = new AbortedSet(aborted)
   const present = new Set<AbortedRange>()
   for (const chunk of chunks) {
-    for (const at of header.batchesIn(chunk)) {
+    for (const at of header.batchPositionsIn(chunk)) {
       const range = set.of(chunk, at)
       if (range !== undefined) present.add(range)
     }

@@ -10,7 +10,7 @@ import { compactOnce, type CompactionOptions } from '../compaction/compaction.ts
 import { append, COMPACTION_NOW, Machine, seal } from '../testing/compactable.ts'
 import { NOW_MS } from '../testing/fixture.ts'
 import { dataBatch, markerBatch } from '../testing/transactional.ts'
-import { abortedAmong } from './aborted-set.ts'
+import { abortedInChunks } from './aborted-set.ts'
 
 const ABORTED = [{ producerId: 2, firstOffset: asOffset(2), lastOffset: asOffset(3) }]
 
@@ -72,7 +72,7 @@ test('aborted records are removed at once, and a marker one delete horizon after
 test('an aborted transaction without a batch in the response is not listed', () => {
   const batch = dataBatch(2, 'committed later')
   header.putInt64(batch, header.BASE_OFFSET_AT, 4)
-  assert.deepEqual(abortedAmong(ABORTED, [batch]), [])
+  assert.deepEqual(abortedInChunks(ABORTED, [batch]), [])
   header.putInt64(batch, header.BASE_OFFSET_AT, 2)
-  assert.deepEqual(abortedAmong(ABORTED, [batch]), ABORTED)
+  assert.deepEqual(abortedInChunks(ABORTED, [batch]), ABORTED)
 })

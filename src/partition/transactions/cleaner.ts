@@ -18,7 +18,7 @@ export interface CompactedTransactions {
 }
 
 /** What compaction does with a marker. `begins` gives it a new delete horizon, `waits` keeps it until its horizon, `goes` removes it. */
-export type MarkerFate = 'stays' | 'begins' | 'waits' | 'goes'
+export type MarkerCompactionVerdict = 'stays' | 'begins' | 'waits' | 'goes'
 
 export class TransactionCleaner {
   readonly #transactions: CompactedTransactions
@@ -63,14 +63,14 @@ export class TransactionCleaner {
     bytes: Uint8Array,
     at: number,
     limits: { readonly nowMs: number; readonly removableBelow: Offset },
-  ): MarkerFate {
+  ): MarkerCompactionVerdict {
     const marker = markerAt(bytes, at)
     if (marker === undefined) return 'stays'
     const offset = header.baseOffsetAt(bytes, at)
     const hasBatchLeft = this.#hasBatchLeft.get(marker.producerId)
     this.#hasBatchLeft.delete(marker.producerId)
     const horizonMs = deleteHorizonAt(bytes, at)
-    let fate: MarkerFate
+    let fate: MarkerCompactionVerdict
     if (hasBatchLeft === true || offset >= this.#lastMarkerOffset || this.isRemembered(bytes, at)) {
       fate = 'stays'
     } else if (hasBatchLeft === false || horizonMs === undefined) {

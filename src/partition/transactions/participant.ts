@@ -36,7 +36,7 @@ const AFTER_ALL_JOINS: CoordinatorPosition = { coordinatorEpoch: Infinity, offse
 /** Entries of expired producers are swept once the map exceeds twice the number of producers by this many. */
 const SWEEP_SLACK = 64
 
-export const LEVEL_REQUIRED = `transactions need feature level ${Level.TRANSACTIONS}; run "chronik cluster upgrade"`
+export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${Level.TRANSACTIONS}; run "chronik cluster upgrade"`
 
 /** What this leader has seen of one producer: its latest join, and the markers since. */
 interface ProducerOrder {
@@ -86,7 +86,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
 
   /** Returns undefined if the transactional batch may be appended, which must then happen in the same event loop turn. */
   admit(batch: Uint8Array, join: VerifiedJoin | undefined): TransactionalRefusal | undefined {
-    if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, LEVEL_REQUIRED)
+    if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, TRANSACTIONS_LEVEL_MESSAGE)
     const unavailable = this.#unavailable()
     if (unavailable !== ErrorCode.NONE) {
       return refusal(unavailable, 'this node is not the leader, or is still loading producer state')

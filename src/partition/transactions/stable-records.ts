@@ -8,11 +8,11 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type StoredBytes, StoreError } from '../../storage/store.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import type { AbortedIndex } from './aborted-index.ts'
-import { abortedAmong } from './aborted-set.ts'
+import { abortedInChunks } from './aborted-set.ts'
 
 const NONE: readonly AbortedRange[] = []
 
-export interface StableRecordsOptions {
+export interface ReadCommittedViewOptions {
   readonly log: ReplicatedLog
   readonly older: RemoteLog | undefined
   readonly producers: ProducerTracker
@@ -20,10 +20,10 @@ export interface StableRecordsOptions {
   readonly formatLevel: () => number
 }
 
-export class StableRecords {
-  readonly #options: StableRecordsOptions
+export class ReadCommittedView {
+  readonly #options: ReadCommittedViewOptions
 
-  constructor(options: StableRecordsOptions) {
+  constructor(options: ReadCommittedViewOptions) {
     this.#options = options
   }
 
@@ -90,8 +90,8 @@ export class StableRecords {
       throw new StoreError('not-local', `${id} does not know its transactions below offset ${next}`)
     }
     const aborted = this.abortedIn(from, next)
-    if (aborted instanceof Promise) return aborted.then((all) => abortedAmong(all, chunks))
-    return abortedAmong(aborted, chunks)
+    if (aborted instanceof Promise) return aborted.then((all) => abortedInChunks(all, chunks))
+    return abortedInChunks(aborted, chunks)
   }
 
   /** A replica that lost its snapshots has replayed only its local batches, so its state says nothing about tiered ones. */

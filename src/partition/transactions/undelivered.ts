@@ -5,7 +5,7 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
-import type { StableRecords } from './stable-records.ts'
+import type { ReadCommittedView } from './stable-records.ts'
 import { AbortedSet } from './aborted-set.ts'
 import type { TransactionLedger } from './ledger.ts'
 
@@ -13,14 +13,14 @@ import type { TransactionLedger } from './ledger.ts'
 const EXACT_OFFSETS_MAX = 1_000
 const READ_BYTES_MAX = 256 * 1024
 
-export interface CountedLog {
+export interface UndeliveredCountSource {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
-  readonly stable: Pick<StableRecords, 'lastStableOffset' | 'abortedIn'>
+  readonly stable: Pick<ReadCommittedView, 'lastStableOffset' | 'abortedIn'>
   readonly ledger: Pick<TransactionLedger, 'isUnused' | 'recordsEnd'>
 }
 
 /** Returns a lower bound. Offsets after the last record are always counted; earlier ones only if the range is small and local. */
-export async function countUndelivered(of: CountedLog, from: Offset, to: Offset): Promise<number> {
+export async function countUndelivered(of: UndeliveredCountSource, from: Offset, to: Offset): Promise<number> {
   const { log, stable, ledger } = of
   const end = Math.min(to, stable.lastStableOffset ?? from)
   if (ledger.isUnused || from >= end) return 0
@@ -36,14 +36,14 @@ export async function countUndelivered(of: CountedLog, from: Offset, to: Offset)
   }
 }
 
-async function countByReading({ log, stable }: CountedLog, from: Offset, to: Offset) {
+async function countByReading({ log, stable }: UndeliveredCountSource, from: Offset, to: Offset) {
   let count = 0
   for (let next = from, budget = READ_BYTES_MAX; next < to && budget > 0;) {
     const stored = await log.read({ from: next, below: to, maxBytes: budget })
     if (stored.bytes === 0) break
     const aborted = new AbortedSet(await stable.abortedIn(next, stored.next))
     for (const chunk of stored.chunks) {
-      for (const at of header.batchesIn(chunk)) {
+      for (const at of header.batchPositionsIn(chunk)) {
         if (!header.isControlAt(chunk, at) && aborted.of(chunk, at) === undefined) continue
         count += header.nextOffsetAt(chunk, at) - Math.max(from, header.baseOffsetAt(chunk, at))
       }

@@ -10,10 +10,10 @@ import {
   encodeHeartbeat,
   HEARTBEAT_BYTES_MAX,
   objectionBytesMax,
-  type ClaimNews,
+  type LeaderClaimChange,
   type Heartbeat,
-  type News,
-  type ObjectionNews,
+  type ListDelta,
+  type ClaimObjectionChange,
 } from './heartbeat.ts'
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeNat())
@@ -25,7 +25,7 @@ function recordOf<T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrar
   return fc.record(model, { noNullPrototype: true })
 }
 
-function newsOf<T>(entry: fc.Arbitrary<T>): fc.Arbitrary<News<T & { readonly version: number }>> {
+function newsOf<T>(entry: fc.Arbitrary<T>): fc.Arbitrary<ListDelta<T & { readonly version: number }>> {
   const parts = fc.record({
     after: fc.nat(1_000_000),
     beyond: fc.nat(5),
@@ -38,10 +38,10 @@ function newsOf<T>(entry: fc.Arbitrary<T>): fc.Arbitrary<News<T & { readonly ver
   })
 }
 
-const claims: fc.Arbitrary<News<ClaimNews>> = newsOf(
+const claims: fc.Arbitrary<ListDelta<LeaderClaimChange>> = newsOf(
   fc.record({ group: id.map(asLogId), epoch: fc.option(epoch, { nil: undefined }) }),
 )
-const objections: fc.Arbitrary<News<ObjectionNews>> = newsOf(
+const objections: fc.Arbitrary<ListDelta<ClaimObjectionChange>> = newsOf(
   fc.record({ claim: number, objection: fc.oneof(fc.constantFrom('unknown' as const, 'withdrawn' as const), epoch) }),
 )
 const heartbeat: fc.Arbitrary<Heartbeat> = recordOf({

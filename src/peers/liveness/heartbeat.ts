@@ -16,14 +16,14 @@ export const STATUS_BYTES_MAX = 1 << 10
 export const BOOT_ID_BYTES_MAX = 64
 export const GROUP_ID_BYTES_MAX = 64
 /** The size limit of one list's delta in a frame. Both deltas, the status and the header stay below HEARTBEAT_BYTES_MAX. */
-export const CLAIM_NEWS_BYTES_MAX = 16 << 10
-export const OBJECTION_NEWS_BYTES_MAX = 8 << 10
+export const CLAIM_DELTA_BYTES_MAX = 16 << 10
+export const OBJECTION_DELTA_BYTES_MAX = 8 << 10
 
 const EPOCH_MAX = 0x7fff_ffff
 const VARINT_BYTES_MAX = 8
 
 /** One change to the list of groups that the sender leads. */
-export interface ClaimNews {
+export interface LeaderClaimChange {
   readonly version: number
   readonly group: LogId
   /** Undefined if the sender no longer leads the group. */
@@ -35,25 +35,25 @@ export interface ClaimNews {
  * trust its own epoch of the group (not a member, not opened yet, or suspect), so it must not count towards a quorum. `withdrawn`: an
  * earlier objection no longer holds.
  */
-export type Objection = LeaderEpoch | 'unknown' | 'withdrawn'
+export type LeaderClaimObjection = LeaderEpoch | 'unknown' | 'withdrawn'
 
 /** One change to the list of the sender's objections to the receiver's leadership claims. */
-export interface ObjectionNews {
+export interface ClaimObjectionChange {
   readonly version: number
   /** The claim's version in the receiver's list. */
   readonly claim: number
-  readonly objection: Objection
+  readonly objection: LeaderClaimObjection
 }
 
 /** The changes to a versioned list in the range (`after`, `through`], omitting those that later ones superseded. */
-export interface News<T> {
+export interface ListDelta<T> {
   readonly after: number
   readonly through: number
   readonly entries: readonly T[]
 }
 
 /** Acknowledges what the sender has received from the receiver in the current pair of sessions. */
-export interface Receipt {
+export interface HeartbeatAck {
   /** The sequence number of the last frame received, or 0 if there was none. */
   readonly seq: number
   /** The versions of the receiver's claims, objections and status that the sender has applied. */
@@ -77,11 +77,11 @@ export interface Heartbeat {
   readonly urgent: boolean
   /** The sender's latest ReadIndex round. */
   readonly round: number
-  readonly receipt: Receipt
+  readonly receipt: HeartbeatAck
   /** The version of the sender's objections. Its acknowledgement of a round counts only once they are applied up to here. */
   readonly objectionsVersion: number
-  readonly claims: News<ClaimNews> | undefined
-  readonly objections: News<ObjectionNews> | undefined
+  readonly claims: ListDelta<LeaderClaimChange> | undefined
+  readonly objections: ListDelta<ClaimObjectionChange> | undefined
   readonly status: { readonly version: number; readonly bytes: Uint8Array } | undefined
 }
 
@@ -108,13 +108,13 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
   )
   encodeHead(out, heartbeat)
   if (claims !== undefined) {
-    encodeNews(out, claims, ({ group, epoch }) => {
+    encodeDelta(out, claims, ({ group, epoch }) => {
       out.text(group)
       out.varint(epoch === undefined ? 0 : epoch + 1)
     })
   }
   if (objections !== undefined) {
-    encodeNews(out, objections, ({ claim, objection }) => {
+    encodeDelta(out, objections, ({ claim, objection }) => {
       out.varint(claim)
       out.varint(objection === 'withdrawn' ? 0 : objection === 'unknown' ? 1 : objection + 2)
     })
@@ -143,9 +143,9 @@ function encodeHead(out: Writer, heartbeat: Heartbeat): void {
   out.varint(heartbeat.objectionsVersion)
 }
 
-function encodeNews<T extends { readonly version: number }>(
+function encodeDelta<T extends { readonly version: number }>(
   out: Writer,
-  news: News<T>,
+  news: ListDelta<T>,
   encodeEntry: (entry: T) => void,
 ): void {
   out.varint(news.after)
@@ -176,8 +176,8 @@ function decode(input: Reader): Heartbeat {
   const flags = input.u8()
   if (flags > FLAGS_ALL) throw new Malformed()
   const head = decodeHead(input)
-  const claims = (flags & FLAG.claims) === 0 ? undefined : decodeNews(input, decodeClaim)
-  const objections = (flags & FLAG.objections) === 0 ? undefined : decodeNews(input, decodeObjection)
+  const claims = (flags & FLAG.claims) === 0 ? undefined : decodeDelta(input, decodeClaim)
+  const objections = (flags & FLAG.objections) === 0 ? undefined : decodeDelta(input, decodeObjection)
   const status = (flags & FLAG.status) === 0 ? undefined : decodeStatus(input)
   input.end()
   return { ...head, urgent: (flags & FLAG.urgent) !== 0, claims, objections, status }
@@ -202,7 +202,7 @@ function decodeHead(input: Reader): Omit<Heartbeat, 'urgent' | 'claims' | 'objec
   }
 }
 
-function decodeNews<T>(input: Reader, decodeEntry: (input: Reader, version: number) => T): News<T> {
+function decodeDelta<T>(input: Reader, decodeEntry: (input: Reader, version: number) => T): ListDelta<T> {
   const after = input.varint()
   const through = input.varint()
   const count = input.varint()
@@ -221,14 +221,14 @@ function decodeNews<T>(input: Reader, decodeEntry: (input: Reader, version: numb
   return { after, through, entries }
 }
 
-function decodeClaim(input: Reader, version: number): ClaimNews {
+function decodeClaim(input: Reader, version: number): LeaderClaimChange {
   const group = asLogId(input.text(GROUP_ID_BYTES_MAX))
   const code = input.varint()
   if (code > EPOCH_MAX + 1) throw new Malformed()
   return { version, group, epoch: code === 0 ? undefined : asLeaderEpoch(code - 1) }
 }
 
-function decodeObjection(input: Reader, version: number): ObjectionNews {
+function decodeObjection(input: Reader, version: number): ClaimObjectionChange {
   const claim = input.varint()
   const code = input.varint()
   if (code > EPOCH_MAX + 2) throw new Malformed()

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { flushPromises } from '../../env/testing/fake-clock.ts'
-import { GROUP as group, lead, started, World } from './testing/world.ts'
+import { GROUP as group, lead, startLivenessCluster, LivenessTestCluster } from './testing/world.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
 
 test('a node always considers itself up, and an unknown node down', async () => {
-  const world = new World()
+  const world = new LivenessTestCluster()
   for (const node of world.nodes) node.start()
   const [one] = world.nodes
   assert.deepEqual(
@@ -26,7 +26,7 @@ test('a node always considers itself up, and an unknown node down', async () => 
 })
 
 test('a pending read survives a repeated term notification, but not a higher term', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   const [one] = world.nodes
@@ -45,7 +45,7 @@ test('a pending read survives a repeated term notification, but not a higher ter
 })
 
 test('a read is confirmed only for the claimed epoch', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   const [one] = world.nodes
@@ -56,7 +56,7 @@ test('a read is confirmed only for the claimed epoch', async () => {
 })
 
 test('a connection that ends before the peer has replied triggers no events', async () => {
-  const world = new World()
+  const world = new LivenessTestCluster()
   for (const node of world.nodes) node.start()
   for (const link of world.links) link.cut = true
   world.connectAll()
@@ -67,7 +67,7 @@ test('a connection that ends before the peer has replied triggers no events', as
 })
 
 test('a closed node sends nothing, receives nothing and confirms nothing', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   const [one] = world.nodes

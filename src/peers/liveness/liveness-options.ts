@@ -4,7 +4,7 @@ import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { Clock, Logger, Random, Timers } from '../../env/env.ts'
 
 /** One process of a node. */
-export interface Process {
+export interface NodeIncarnation {
   readonly nodeId: NodeId
   readonly bootId: string
 }
@@ -36,7 +36,7 @@ export interface LivenessHandlers {
 
 export interface LivenessOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random; readonly log: Logger }
-  readonly self: Process
+  readonly self: NodeIncarnation
   /** The other nodes. */
   readonly peers: readonly NodeId[]
   /** The heartbeat interval. Default 100. */

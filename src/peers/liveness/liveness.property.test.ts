@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, type LeaderEpoch, type LogId } from '../../base/brand.ts'
-import { World, type TestNode } from './testing/world.ts'
+import { LivenessTestCluster, type TestNode } from './testing/world.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const SEEDS = 25
@@ -24,7 +24,7 @@ interface Call {
 
 /** The most naive driver: any node may claim any group in any epoch at or above its own. */
 class Schedule {
-  readonly world: World
+  readonly world: LivenessTestCluster
   readonly calls = new Set<Call>()
   readonly led = new Map<TestNode, Map<LogId, LeaderEpoch>>()
   confirmed = 0
@@ -35,7 +35,7 @@ class Schedule {
   readonly #faults: ReadonlySet<string>
 
   constructor(seed: number, nodes: number) {
-    this.world = new World({ seed, nodes, intervalMs: 20, electionTimeoutMs: 200, confirmTimeoutMs: 300 })
+    this.world = new LivenessTestCluster({ seed, nodes, intervalMs: 20, electionTimeoutMs: 200, confirmTimeoutMs: 300 })
     this.#faults = new Set(faults.filter(() => this.world.sim.chance.chance(0.4)))
     for (const node of this.world.nodes) {
       this.led.set(node, new Map())

@@ -2,17 +2,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { HEARTBEAT_BYTES_MAX } from './heartbeat.ts'
-import { GROUP as group, lead, started, type World } from './testing/world.ts'
+import { GROUP as group, lead, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
-const voters = (world: World): World['nodes'][number]['id'][] => world.nodes.map(({ id }) => id)
+const voters = (world: LivenessTestCluster): LivenessTestCluster['nodes'][number]['id'][] =>
+  world.nodes.map(({ id }) => id)
 
 /** Law R8: node 2 may stay quiet as a follower of node 1. */
-const supports = (world: World): boolean => world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
+const supports = (world: LivenessTestCluster): boolean =>
+  world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
 test('a killed process is down at once, and up again under its new boot id', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   world.node(2).kill()
   await world.runFor(5)
   assert.deepEqual(world.node(1).takeEvents(), ['down 2 lost'])
@@ -25,7 +27,7 @@ test('a killed process is down at once, and up again under its new boot id', asy
 })
 
 test('one heartbeat per peer and interval, however many groups', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   for (let i = 0; i < 2_000; i++) lead(world, 3, asLogId(`group-${i}`))
   await world.runFor(1_000)
   const link = world.link(1, 2)
@@ -36,7 +38,7 @@ test('one heartbeat per peer and interval, however many groups', async () => {
 })
 
 test('a read that waits for a majority is confirmed as soon as there is one', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   for (const id of [2, 3]) world.disconnect(1, id)
   await world.runFor(10)
@@ -50,7 +52,7 @@ test('a read that waits for a majority is confirmed as soon as there is one', as
 })
 
 test('claims can be added and withdrawn, and an epoch change is a new claim', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(5)
   assert.deepEqual(world.node(2).takeEvents(), ['claim orders-0 1 3'], 'at once')
@@ -65,7 +67,7 @@ test('claims can be added and withdrawn, and an epoch change is a new claim', as
 })
 
 test('a claim that was withdrawn before a peer received it is reported as gone', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   world.link(1, 2).full = true
   lead(world, 3)
   await world.runFor(10)
@@ -77,7 +79,7 @@ test('a claim that was withdrawn before a peer received it is reported as gone',
 })
 
 test('after lost frames, the list resumes from the version that the peer has', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   const link = world.link(1, 2)
   for (let i = 0; i < 20; i++) {
     link.cut = i % 2 === 0
@@ -95,7 +97,7 @@ test('after lost frames, the list resumes from the version that the peer has', a
 })
 
 test('a new connection and a new boot begin with the full list', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   lead(world, 3, asLogId('orders-1'))
   await world.runFor(50)
@@ -120,7 +122,7 @@ test('a new connection and a new boot begin with the full list', async () => {
 })
 
 test('ten thousand claims all arrive, in frames of bounded size', async () => {
-  const world = await started({ nodes: 2 })
+  const world = await startLivenessCluster({ nodes: 2 })
   const ids = Array.from({ length: 10_000 }, (_, i) => asLogId(`AAAAAAAAAAAAAAAAAAAAAA-${i}`))
   for (const id of ids) world.node(1).epochs.set(id, epoch(7))
   for (const id of ids) world.node(1).liveness.claim(id, epoch(7))
@@ -139,7 +141,7 @@ test('ten thousand claims all arrive, in frames of bounded size', async () => {
 })
 
 test('a node that knows a higher epoch reports it at once, and again on reconnect', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   world.node(2).setEpoch(group, epoch(5))
@@ -165,7 +167,7 @@ test('a node that knows a higher epoch reports it at once, and again on reconnec
 })
 
 test('a restarted node objects to a claim below its epoch', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   world.node(3).epochs.set(group, epoch(9))
   world.node(3).kill()
@@ -184,7 +186,7 @@ test('a restarted node objects to a claim below its epoch', async () => {
 })
 
 test('a read is confirmed by a majority within a round trip', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   const before = world.sim.nowMs
@@ -196,14 +198,14 @@ test('a read is confirmed by a majority within a round trip', async () => {
 })
 
 test('a read right after the claim is confirmed: the claim travels with the round', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   const confirmed = world.node(1).liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirmed), true)
 })
 
 test('many reads of many groups cost one request per peer and round trip', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   for (let i = 0; i < 100; i++) lead(world, 3, asLogId(`group-${i}`))
   await world.runFor(100)
   const link = world.link(1, 2)
@@ -221,7 +223,7 @@ test('many reads of many groups cost one request per peer and round trip', async
 })
 
 test('a read is not confirmed if there is no majority, or the claim is contested or withdrawn', async () => {
-  const world = await started({ confirmTimeoutMs: 300 })
+  const world = await startLivenessCluster({ confirmTimeoutMs: 300 })
   lead(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
@@ -247,7 +249,7 @@ test('a read is not confirmed if there is no majority, or the claim is contested
 })
 
 test('a voter that cannot trust its epoch is not counted', async () => {
-  const world = await started({ confirmTimeoutMs: 300 })
+  const world = await startLivenessCluster({ confirmTimeoutMs: 300 })
   for (const id of [2, 3]) world.node(id).unknown.add(group)
   lead(world, 3)
   await world.runFor(50)
@@ -264,7 +266,7 @@ test('a voter that cannot trust its epoch is not counted', async () => {
 })
 
 test('a group opened after its leader claimed it is notified of the claim, and counts towards the quorum', async () => {
-  const world = await started({ confirmTimeoutMs: 300 })
+  const world = await startLivenessCluster({ confirmTimeoutMs: 300 })
   for (const id of [2, 3]) world.node(id).unknown.add(group)
   lead(world, 3)
   await world.runFor(50)
@@ -277,7 +279,7 @@ test('a group opened after its leader claimed it is notified of the claim, and c
 })
 
 test('a slow voter delays its own groups only', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   const far = world.link(3, 1)
   far.delayMsMin = far.delayMsMax = 80
   const slow = asLogId('slow-0')
@@ -297,7 +299,7 @@ test('a slow voter delays its own groups only', async () => {
 })
 
 test('status reaches the peers when it changes, and again on reconnect', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   const { liveness } = world.node(1)
   liveness.setStatus(new TextEncoder().encode('fit'))
   await world.runFor(200)
@@ -315,7 +317,7 @@ test('status reaches the peers when it changes, and again on reconnect', async (
 })
 
 test('frames of another process or connection, and malformed ones, change nothing', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   const { liveness } = world.node(1)
   const stranger = { nodeId: world.node(2).id, bootId: 'another' }
   liveness.receive(stranger, Uint8Array.of(1, 2, 3))
@@ -326,7 +328,7 @@ test('frames of another process or connection, and malformed ones, change nothin
 })
 
 test('an acknowledgement counts only once all objections that precede it have arrived', async () => {
-  const world = await started({ nodes: 2 })
+  const world = await startLivenessCluster({ nodes: 2 })
   const ids = Array.from({ length: 600 }, (_, i) => asLogId(`group-${i}`))
   const last = ids.at(-1)!
   world.node(2).epochs.set(last, epoch(9))

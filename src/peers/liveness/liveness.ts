@@ -17,13 +17,13 @@ import {
   GROUP_ID_BYTES_MAX,
   isBootId,
   STATUS_BYTES_MAX,
-  type ClaimNews,
+  type LeaderClaimChange,
   type Heartbeat,
-  type News,
-  type ObjectionNews,
+  type ListDelta,
+  type ClaimObjectionChange,
 } from './heartbeat.ts'
-import type { DownReason, LivenessOptions, Process } from './liveness-options.ts'
-import { LivePeer, type OwnNews, type PeerClaim, type ToldStatus } from './peer.ts'
+import type { DownReason, LivenessOptions, NodeIncarnation } from './liveness-options.ts'
+import { LivePeer, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
 
@@ -35,7 +35,7 @@ const FULL_RATE_PEERS_MAX = 4
 /** A peer that has not answered for more intervals than this gets every heartbeat again. */
 const IDLE_UNANSWERED_MAX = 3
 
-const NO_CLAIMS: ReadonlyMap<LogId, PeerClaim> = new Map()
+const NO_CLAIMS: ReadonlyMap<LogId, PeerLeaderClaim> = new Map()
 
 export class Liveness {
   readonly #options: LivenessOptions
@@ -44,7 +44,7 @@ export class Liveness {
   readonly #peers: Map<NodeId, LivePeer>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
   readonly #rounds: ReadIndexBatcher
-  #status: ToldStatus = { version: 0, bytes: new Uint8Array() }
+  #status: VersionedNodeStatus = { version: 0, bytes: new Uint8Array() }
   #sessions = 0
   #ticks = 0
   #tick: Timer | undefined
@@ -64,7 +64,7 @@ export class Liveness {
       env,
       self: self.nodeId,
       timeoutMs: options.confirmTimeoutMs ?? 2 * electionTimeoutMs,
-      ask: (round, nodes) => this.#ask(round, nodes),
+      ask: (round, nodes) => this.#requestRound(round, nodes),
       supports: (node, round, claim) => this.#supportsRound(node, round, claim),
     })
   }
@@ -92,7 +92,7 @@ export class Liveness {
   }
 
   /** The groups that the node claims to lead. Empty while it is down. */
-  claimsOf(node: NodeId): ReadonlyMap<LogId, PeerClaim> {
+  claimsOf(node: NodeId): ReadonlyMap<LogId, PeerLeaderClaim> {
     return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
   }
 
@@ -132,7 +132,7 @@ export class Liveness {
   termChanged(group: LogId): void {
     for (const peer of this.#peers.values()) {
       const claim = peer.pairing.claims.get(group)
-      if (claim !== undefined && this.#judge(peer, group, claim)) this.#flushSoon()
+      if (claim !== undefined && this.#updateObjection(peer, group, claim)) this.#flushSoon()
     }
     const own = this.#claims.get(group)?.value
     const epoch = this.#options.handlers.epochOf(group)
@@ -171,7 +171,7 @@ export class Liveness {
 
   // ── Events from the transport ─────────────────────────────────────────────────────────────────────────────────────
 
-  transportUp({ nodeId, bootId }: Process): void {
+  transportUp({ nodeId, bootId }: NodeIncarnation): void {
     if (this.#closed) return
     const peer = this.#peers.get(nodeId)
     assert(peer !== undefined, () => `node ${nodeId} is no peer`)
@@ -189,7 +189,7 @@ export class Liveness {
     if (wasUp) this.#wentDown(peer, 'lost')
   }
 
-  receive(from: Process, bytes: Uint8Array): void {
+  receive(from: NodeIncarnation, bytes: Uint8Array): void {
     const peer = this.#peers.get(from.nodeId)
     if (peer === undefined || peer.boot !== from.bootId) return
     const frame = decodeHeartbeat(bytes)
@@ -205,15 +205,15 @@ export class Liveness {
       if (peer.boot !== frame.fromBoot) return
       peer.remoteSession = frame.session
     }
-    if (frame.echoSession === peer.session) this.#take(peer, frame)
+    if (frame.echoSession === peer.session) this.#applyFrame(peer, frame)
     if (peer.boot !== frame.fromBoot) return
-    if (frame.urgent || peer.hasNews(this.#own) || peer.shouldAsk) this.#send(peer, false)
+    if (frame.urgent || peer.hasUnsentChanges(this.#own) || peer.shouldAsk) this.#send(peer, false)
   }
 
   // ── Applying frames ───────────────────────────────────────────────────────────────────────────────────────────────
   // Any handler may disconnect the peer or close this object. That replaces the pairing, and the rest of the frame is then ignored.
 
-  #take(peer: LivePeer, frame: Heartbeat): void {
+  #applyFrame(peer: LivePeer, frame: Heartbeat): void {
     if (peer.answered(frame, this.#nowMs) && !peer.up) this.#wentUp(peer)
     const { pairing } = peer
     // Ignore the frame until the peer is up in this pairing, because its claims are valid only while its failure would be detected.
@@ -221,19 +221,19 @@ export class Liveness {
     peer.confirmed(frame)
     this.#pruneClaims()
     pairing.roundSeen = frame.round
-    if (frame.objections !== undefined) this.#takeObjections(peer, frame.objections)
+    if (frame.objections !== undefined) this.#applyObjections(peer, frame.objections)
     if (peer.pairing !== pairing) return
     const { receipt, objectionsVersion } = frame
     pairing.answer = { round: receipt.round, claims: receipt.claims, objections: objectionsVersion }
     this.#rounds.advanced(peer.nodeId)
-    if (frame.claims !== undefined) this.#takeClaims(peer, frame.claims)
+    if (frame.claims !== undefined) this.#applyClaims(peer, frame.claims)
     if (peer.pairing !== pairing) return
     if (frame.status === undefined || frame.status.version <= pairing.statusTaken) return
     pairing.statusTaken = frame.status.version
     this.#options.handlers.onStatus(peer.nodeId, frame.status.bytes.slice())
   }
 
-  #takeClaims(peer: LivePeer, news: News<ClaimNews>): void {
+  #applyClaims(peer: LivePeer, news: ListDelta<LeaderClaimChange>): void {
     const { pairing } = peer
     const { handlers } = this.#options
     // There is a gap. The next acknowledgement tells the peer where to resume.
@@ -248,7 +248,7 @@ export class Liveness {
       } else {
         const claim = { epoch, version }
         pairing.claims.set(group, claim)
-        this.#judge(peer, group, claim)
+        this.#updateObjection(peer, group, claim)
         handlers.onClaim(group, peer.nodeId, epoch)
       }
       if (peer.pairing !== pairing) return
@@ -257,11 +257,11 @@ export class Liveness {
   }
 
   /** Updates this node's objection to the claim, such as a higher epoch. Returns true if there is a change to send. */
-  #judge(peer: LivePeer, group: LogId, claim: PeerClaim): boolean {
-    return peer.pairing.judge(claim, this.#options.handlers.epochOf(group))
+  #updateObjection(peer: LivePeer, group: LogId, claim: PeerLeaderClaim): boolean {
+    return peer.pairing.updateObjection(claim, this.#options.handlers.epochOf(group))
   }
 
-  #takeObjections(peer: LivePeer, news: News<ObjectionNews>): void {
+  #applyObjections(peer: LivePeer, news: ListDelta<ClaimObjectionChange>): void {
     const { pairing } = peer
     if (news.after > pairing.objectionsTaken) return
     for (const { version, claim, objection } of news.entries) {
@@ -344,7 +344,7 @@ export class Liveness {
 
   /** Counts unanswered heartbeat intervals instead of elapsed time, because this process may have been paused. */
   #isSilent(peer: LivePeer): boolean {
-    const timeoutMs = this.#electionTimeoutMs * peer.patience(this.#nowMs)
+    const timeoutMs = this.#electionTimeoutMs * peer.timeoutFactor(this.#nowMs)
     return peer.unanswered * this.#intervalMs >= timeoutMs
   }
 
@@ -368,7 +368,7 @@ export class Liveness {
     this.#flush ??= this.#options.env.timers.soon(() => {
       this.#flush = undefined
       const own = this.#own
-      for (const peer of this.#peers.values()) if (peer.hasNews(own)) this.#send(peer, false)
+      for (const peer of this.#peers.values()) if (peer.hasUnsentChanges(own)) this.#send(peer, false)
     })
   }
 
@@ -390,7 +390,7 @@ export class Liveness {
     this.#claims.prune(through)
   }
 
-  #ask(round: number, nodes: ReadonlySet<NodeId>): void {
+  #requestRound(round: number, nodes: ReadonlySet<NodeId>): void {
     for (const node of nodes) {
       const peer = this.#peers.get(node)
       if (peer === undefined || !peer.up) continue
@@ -407,7 +407,7 @@ export class Liveness {
     return this.#options.env.clock.monotonicMs()
   }
 
-  get #own(): OwnNews {
+  get #own(): LocalHeartbeatState {
     return { bootId: this.#options.self.bootId, claims: this.#claims, status: this.#status, round: this.#rounds.round }
   }
 }

@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId } from '../../base/brand.ts'
-import { encodeHeartbeat, type ClaimNews, type Heartbeat, type ObjectionNews } from './heartbeat.ts'
+import { encodeHeartbeat, type LeaderClaimChange, type Heartbeat, type ClaimObjectionChange } from './heartbeat.ts'
 import { GROUP as group, OnePeer, PEER, SELF } from './testing/one-peer.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
-const claimNews = (after: number, ...entries: ClaimNews[]): Partial<Heartbeat> => ({
+const claimNews = (after: number, ...entries: LeaderClaimChange[]): Partial<Heartbeat> => ({
   claims: { after, through: entries.at(-1)?.version ?? after, entries },
 })
-const aClaim: ClaimNews = { version: 1, group, epoch: epoch(4) }
-const objection: ObjectionNews = { version: 1, claim: 1, objection: epoch(8) }
+const aClaim: LeaderClaimChange = { version: 1, group, epoch: epoch(4) }
+const objection: ClaimObjectionChange = { version: 1, claim: 1, objection: epoch(8) }
 
 test('stale frames and frames of other processes or sessions are ignored', () => {
   const node = OnePeer.up()

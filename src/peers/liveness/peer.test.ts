@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId } from '../../base/brand.ts'
-import type { Heartbeat, Receipt } from './heartbeat.ts'
-import { LivePeer, type OwnNews } from './peer.ts'
+import type { Heartbeat, HeartbeatAck } from './heartbeat.ts'
+import { LivePeer, type LocalHeartbeatState } from './peer.ts'
 import { VersionedList } from './versioned-list.ts'
 
 /** Node 1 with three changes of its claims, an objection to node 2's and a status. */
-function pair(): { readonly peer: LivePeer; readonly own: OwnNews; readonly next: () => Heartbeat } {
+function pair(): { readonly peer: LivePeer; readonly own: LocalHeartbeatState; readonly next: () => Heartbeat } {
   const claims = new VersionedList<LogId, LeaderEpoch>()
   for (const name of ['a', 'b', 'c']) claims.set(asLogId(name), asLeaderEpoch(1))
   const status = { version: 1, bytes: Uint8Array.of(7) }
@@ -26,7 +26,7 @@ function pair(): { readonly peer: LivePeer; readonly own: OwnNews; readonly next
 }
 
 /** The peer's reply to `frame`, with the given acknowledgement. */
-const answer = (frame: Heartbeat, receipt: Partial<Receipt>): Heartbeat => ({
+const answer = (frame: Heartbeat, receipt: Partial<HeartbeatAck>): Heartbeat => ({
   ...frame,
   receipt: { ...frame.receipt, ...receipt },
 })
@@ -35,7 +35,7 @@ test('only changes that the peer has not received are resent', () => {
   const { peer, own, next } = pair()
   const first = next()
   assert.equal(first.claims?.entries.length, 3)
-  assert.ok(!peer.hasNews(own))
+  assert.ok(!peer.hasUnsentChanges(own))
   const lost = answer(first, { seq: first.seq, claims: 1, objections: 0, status: 0 })
   assert.ok(peer.answered(lost, 1_001))
   peer.confirmed(lost)
@@ -46,9 +46,9 @@ test('only changes that the peer has not received are resent', () => {
   peer.confirmed(all)
   const nothing = next()
   assert.deepEqual([nothing.claims, nothing.objections, nothing.status], [undefined, undefined, undefined])
-  assert.ok(!peer.hasNews(own))
+  assert.ok(!peer.hasUnsentChanges(own))
   own.claims.set(asLogId('d'), asLeaderEpoch(1))
-  assert.ok(peer.hasNews(own))
+  assert.ok(peer.hasUnsentChanges(own))
 })
 
 test('a peer that acknowledges more than it was sent still gets later changes', () => {
@@ -133,7 +133,7 @@ test('a node objects once to a claim that conflicts with its own epoch', () => {
   const { pairing } = pair().peer
   const claim = { epoch: asLeaderEpoch(5), version: 9 }
   const judge = (epoch: number | undefined): unknown[] => {
-    const isNew = pairing.judge(claim, epoch === undefined ? undefined : asLeaderEpoch(epoch))
+    const isNew = pairing.updateObjection(claim, epoch === undefined ? undefined : asLeaderEpoch(epoch))
     return [isNew, pairing.objections.get(claim.version)?.value]
   }
   assert.deepEqual(judge(5), [false, undefined])

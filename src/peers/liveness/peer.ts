@@ -5,41 +5,41 @@
 import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import {
-  CLAIM_NEWS_BYTES_MAX,
+  CLAIM_DELTA_BYTES_MAX,
   claimBytesMax,
-  OBJECTION_NEWS_BYTES_MAX,
+  OBJECTION_DELTA_BYTES_MAX,
   objectionBytesMax,
-  type ClaimNews,
+  type LeaderClaimChange,
   type Heartbeat,
-  type News,
-  type ObjectionNews,
+  type ListDelta,
+  type ClaimObjectionChange,
 } from './heartbeat.ts'
 import { VersionedList } from './versioned-list.ts'
 
 /** A peer's claim to lead a group. */
-export interface PeerClaim {
+export interface PeerLeaderClaim {
   readonly epoch: LeaderEpoch
   /** The claim's version in the peer's list of claims. */
   readonly version: number
 }
 
-export interface ToldStatus {
+export interface VersionedNodeStatus {
   readonly version: number
   readonly bytes: Uint8Array
 }
 
 /** The state that this node sends to all its peers. */
-export interface OwnNews {
+export interface LocalHeartbeatState {
   readonly bootId: string
   readonly claims: VersionedList<LogId, LeaderEpoch>
-  readonly status: ToldStatus
+  readonly status: VersionedNodeStatus
   /** The latest ReadIndex round that has begun. */
   readonly round: number
 }
 
 class Pairing {
   // State received from the peer.
-  readonly claims = new Map<LogId, PeerClaim>()
+  readonly claims = new Map<LogId, PeerLeaderClaim>()
   claimsTaken = 0
   /** The versions of this node's claims for which the peer does not count towards a quorum. */
   readonly uncounted = new Set<number>()
@@ -63,7 +63,7 @@ class Pairing {
   roundAsked = 0
 
   /** Updates the objection to a claim, given this node's epoch of the group (undefined if untrusted). Returns true if it changed. */
-  judge(claim: PeerClaim, epoch: LeaderEpoch | undefined): boolean {
+  updateObjection(claim: PeerLeaderClaim, epoch: LeaderEpoch | undefined): boolean {
     const objection = epoch === undefined ? 'unknown' : epoch > claim.epoch ? epoch : undefined
     if (this.objections.get(claim.version)?.value === objection) return false
     if (objection === undefined) this.objections.remove(claim.version)
@@ -91,9 +91,9 @@ class Pairing {
 }
 
 /** Timeout factor for a peer that timed out but was only slow. It is small, because a hung peer must still be detected. */
-const PATIENCE = 1.8
+const SLOW_PEER_TIMEOUT_FACTOR = 1.8
 /** How long the extended timeout applies. */
-const PATIENT_MS = 60_000
+const SLOW_PEER_GRACE_MS = 60_000
 
 export class LivePeer {
   readonly nodeId: NodeId
@@ -114,7 +114,7 @@ export class LivePeer {
   unanswered = 0
   /** The time of the last acknowledgement before the peer timed out on this connection. */
   #silentSinceMs = -Infinity
-  #patientUntilMs = -Infinity
+  #graceUntilMs = -Infinity
   /** The sequence number of the last frame received. */
   #receivedSeq = 0
 
@@ -166,12 +166,12 @@ export class LivePeer {
   /** Called when the peer comes up. Extends its timeout if the longer one would have covered its last silence on this connection. */
   cameBack(electionTimeoutMs: number, nowMs: number): void {
     const silentMs = nowMs - this.#silentSinceMs
-    if (silentMs <= PATIENCE * electionTimeoutMs) this.#patientUntilMs = nowMs + PATIENT_MS
+    if (silentMs <= SLOW_PEER_TIMEOUT_FACTOR * electionTimeoutMs) this.#graceUntilMs = nowMs + SLOW_PEER_GRACE_MS
   }
 
   /** The number of election timeouts of silence after which the peer is down. */
-  patience(nowMs: number): number {
-    return nowMs < this.#patientUntilMs ? PATIENCE : 1
+  timeoutFactor(nowMs: number): number {
+    return nowMs < this.#graceUntilMs ? SLOW_PEER_TIMEOUT_FACTOR : 1
   }
 
   /** Call after `answered`. Resumes from the versions that the peer has, which are lower than those sent if a frame was lost. */
@@ -187,19 +187,19 @@ export class LivePeer {
   }
 
   /** Whether there are changes to send at once. A status change waits for the next heartbeat. */
-  hasNews(own: OwnNews): boolean {
+  hasUnsentChanges(own: LocalHeartbeatState): boolean {
     const { sent, objections } = this.pairing
-    if (!this.#mayTell) return false
+    if (!this.#maySendDelta) return false
     return sent.claims < own.claims.version || sent.objections < objections.version
   }
 
   /** Whether nothing is waiting to be sent or acknowledged. */
-  isIdle(own: OwnNews): boolean {
-    if (!this.#mayTell || this.awaitsRound || this.hasNews(own)) return false
+  isIdle(own: LocalHeartbeatState): boolean {
+    if (!this.#maySendDelta || this.awaitsRound || this.hasUnsentChanges(own)) return false
     return this.pairing.sent.status >= own.status.version
   }
 
-  get #mayTell(): boolean {
+  get #maySendDelta(): boolean {
     return this.up && this.pairing.newsSeq <= this.answeredSeq
   }
 
@@ -214,13 +214,13 @@ export class LivePeer {
   }
 
   /** Builds the next frame. `urgent` requests an immediate reply even if the frame has no changes to acknowledge. */
-  compose(own: OwnNews, urgent: boolean): Heartbeat {
+  compose(own: LocalHeartbeatState, urgent: boolean): Heartbeat {
     assert(this.boot !== undefined, () => `node ${this.nodeId} is not connected`)
     const { pairing } = this
     const { sent } = pairing
-    const claims = this.#claimNews(own)
-    const objections = this.#objectionNews()
-    const status = this.#mayTell && sent.status < own.status.version ? { ...own.status } : undefined
+    const claims = this.#claimDelta(own)
+    const objections = this.#objectionDelta()
+    const status = this.#maySendDelta && sent.status < own.status.version ? { ...own.status } : undefined
     const news = claims !== undefined || objections !== undefined || status !== undefined
     this.seq += 1
     return {
@@ -257,10 +257,10 @@ export class LivePeer {
     if (status !== undefined) pairing.sent.status = status.version
   }
 
-  #claimNews({ claims }: OwnNews): News<ClaimNews> | undefined {
+  #claimDelta({ claims }: LocalHeartbeatState): ListDelta<LeaderClaimChange> | undefined {
     const after = this.pairing.sent.claims
-    if (!this.#mayTell || after >= claims.version) return undefined
-    const { through, entries } = claims.after(after, CLAIM_NEWS_BYTES_MAX, claimBytesMax)
+    if (!this.#maySendDelta || after >= claims.version) return undefined
+    const { through, entries } = claims.after(after, CLAIM_DELTA_BYTES_MAX, claimBytesMax)
     return {
       after,
       through,
@@ -268,12 +268,12 @@ export class LivePeer {
     }
   }
 
-  #objectionNews(): News<ObjectionNews> | undefined {
+  #objectionDelta(): ListDelta<ClaimObjectionChange> | undefined {
     const { sent, objections } = this.pairing
     const after = sent.objections
-    if (!this.#mayTell || after >= objections.version) return undefined
+    if (!this.#maySendDelta || after >= objections.version) return undefined
     const cost = (): number => objectionBytesMax
-    const { through, entries } = objections.after(after, OBJECTION_NEWS_BYTES_MAX, cost)
+    const { through, entries } = objections.after(after, OBJECTION_DELTA_BYTES_MAX, cost)
     return {
       after,
       through,

@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { GROUP as group, lead, started, type World } from './testing/world.ts'
+import { GROUP as group, lead, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
 
 /** Law R8: node 2 may stay quiet as a follower of node 1. */
-const supports = (world: World): boolean => world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
+const supports = (world: LivenessTestCluster): boolean =>
+  world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
 test('one-way silence takes both sides down, and both recover', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   assert.deepEqual(world.node(2).takeEvents(), ['claim orders-0 1 3'])
@@ -28,7 +29,7 @@ test('one-way silence takes both sides down, and both recover', async () => {
 })
 
 test('all state is sent again if only one side has timed out', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   lead(world, 3)
   await world.runFor(50)
   world.node(2).takeEvents()
@@ -50,7 +51,7 @@ test('all state is sent again if only one side has timed out', async () => {
 })
 
 test('a local process pause alone does not time out any peer', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   // The peers receive nothing meanwhile, so a pause of a full election timeout would make them declare this node down.
   for (const seconds of [0.6, 0.9]) {
     world.node(2).pause()
@@ -74,7 +75,7 @@ test('a local process pause alone does not time out any peer', async () => {
 })
 
 test('nodes that pause repeatedly do not declare each other down', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   for (let round = 0; round < 40; round++) {
     for (const node of world.nodes) node.pause()
     await world.runFor(100 + (round % 3) * 200)
@@ -87,7 +88,7 @@ test('nodes that pause repeatedly do not declare each other down', async () => {
 })
 
 test('a peer that timed out but was only slow gets a longer timeout for a minute, unlike one that hung', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   const silentAfterMs = async (cutMs: number): Promise<number> => {
     let ms = 0
     let downMs = 0
@@ -113,7 +114,7 @@ test('a peer that timed out but was only slow gets a longer timeout for a minute
 })
 
 test('a peer that hung is detected just as quickly the next time', async () => {
-  const world = await started()
+  const world = await startLivenessCluster()
   for (let i = 0; i < 5; i++) {
     world.node(2).pause()
     await world.runFor(1_300)
@@ -126,7 +127,7 @@ test('a peer that hung is detected just as quickly the next time', async () => {
 })
 
 test('two distant nodes that both paused do not declare each other down', async () => {
-  const world = await started({ nodes: 2 })
+  const world = await startLivenessCluster({ nodes: 2 })
   for (const link of world.links) link.delayMsMin = link.delayMsMax = 75
   await world.runFor(1_000)
   for (const node of world.nodes) node.pause()
@@ -139,7 +140,7 @@ test('two distant nodes that both paused do not declare each other down', async 
 })
 
 test('a distant peer comes up, however long it was gone', async () => {
-  const world = await started({ nodes: 2 })
+  const world = await startLivenessCluster({ nodes: 2 })
   for (const link of world.links) link.delayMsMin = link.delayMsMax = 75
   world.disconnect(1, 2)
   await world.runFor(5_000)
@@ -149,7 +150,7 @@ test('a distant peer comes up, however long it was gone', async () => {
 })
 
 test('replies that arrived during a process pause are read before any peer is declared down', async () => {
-  const world = await started({ nodes: 2 })
+  const world = await startLivenessCluster({ nodes: 2 })
   const [one, two] = [world.node(1), world.node(2)]
   for (let i = 0; i < 20; i++) {
     await world.runFor(1_007)
@@ -165,7 +166,7 @@ test('replies that arrived during a process pause are read before any peer is de
 })
 
 test('a short silence that ends in a disconnect does not extend the timeout of the next connection', async () => {
-  const world = await started({ nodes: 2 })
+  const world = await startLivenessCluster({ nodes: 2 })
   const isUpAfterCut = async (): Promise<boolean> => {
     for (const link of world.links) link.cut = true
     await world.runFor(1_300)
@@ -183,7 +184,7 @@ test('a short silence that ends in a disconnect does not extend the timeout of t
 })
 
 test('seven idle nodes send half as many heartbeats, and still detect silence within the timeout', async () => {
-  const world = await started({ nodes: 7 })
+  const world = await startLivenessCluster({ nodes: 7 })
   await world.runFor(500)
   world.node(2).takeEvents()
   const sentBefore = world.link(1, 2).frames

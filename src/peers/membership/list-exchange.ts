@@ -2,7 +2,7 @@
 // know the other node, its new address, or that it was removed. Nodes with a session send their lists in formation messages instead.
 // The same requests tell a node that it runs at the address of another cluster's member (law R6).
 
-import { voterOf } from '../../base/directory-id.ts'
+import { originalDirectoryId } from '../../base/directory-id.ts'
 import { hostPort } from '../../base/hosts.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { type Connection, type NetAddress, NetError } from '../../env/network.ts'
@@ -23,7 +23,7 @@ import {
 } from './member-messages.ts'
 import type { MemberTable } from './membership.ts'
 
-export interface ListExchangeOptions {
+export interface MemberListExchangeOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'host'>
   readonly cluster: ClusterNode
   readonly membership: MemberTable
@@ -44,8 +44,8 @@ const TIMEOUT_MS = 3_000
 const LOG_INTERVAL_MS = 60_000
 const OTHER_CLUSTER = 'it belongs to another cluster'
 
-export class ListExchange {
-  readonly #options: ListExchangeOptions
+export class MemberListExchange {
+  readonly #options: MemberListExchangeOptions
   readonly #log: QuietLog
   /** The addresses with an exchange in flight. */
   readonly #calling = new Set<string>()
@@ -53,11 +53,11 @@ export class ListExchange {
   #closed = false
 
   /** Runs until `close`. */
-  constructor(options: ListExchangeOptions) {
+  constructor(options: MemberListExchangeOptions) {
     const { env, cluster, seeds } = options
     this.#options = options
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
-    cluster.takeMemberRequests((from, connection) => void this.#run(this.#serve(from, connection)))
+    cluster.setMemberRequestHandler((from, connection) => void this.#run(this.#serve(from, connection)))
     this.#timer = env.timers.after(FIRST_CHECK_MS, () => this.#checkPeers(seeds))
   }
 
@@ -160,7 +160,8 @@ export class ListExchange {
     if (from.nodeId === cluster.nodeId || (connected !== undefined && connected !== from.bootId)) {
       return { kind: 'refused', reason: `another process of node ${from.nodeId} is running` }
     }
-    const isCurrent = cluster.store.replacedDirectories.current(voterOf(from.directoryId)) === from.directoryId
+    const isCurrent =
+      cluster.store.replacedDirectories.current(originalDirectoryId(from.directoryId)) === from.directoryId
     if (list !== null && isCurrent) membership.merge(list)
     return { kind: 'list', list: membership.list ?? null }
   }

@@ -5,7 +5,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Disk } from '../../env/disk.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'
+import { readFileIfExists, writeFileAtomically } from '../../storage/files.ts'
 import { StoreError } from '../../storage/store.ts'
 import type { PeerAddress } from '../transport/transport.ts'
 import { fieldsOf, wholeNumberOf, listOf, orNull, parseJson } from './json-fields.ts'
@@ -27,13 +27,13 @@ export interface MemberFile {
 export async function readMemberFile(disk: Disk, directory: string): Promise<MemberFile | undefined> {
   if ((await disk.stat(directory))?.kind !== 'directory') return undefined
   const path = `${directory}/${MEMBER_FILE}`
-  const bytes = await readFileIfThere(disk, path)
+  const bytes = await readFileIfExists(disk, path)
   return bytes === undefined ? undefined : decodeMemberFile(bytes, path)
 }
 
 /** The file is durable when the promise resolves. */
 export function writeMemberFile(disk: Disk, directory: string, file: MemberFile): Promise<void> {
-  return writeFileWhole(disk, directory, MEMBER_FILE, encodeMemberFile(file))
+  return writeFileAtomically(disk, directory, MEMBER_FILE, encodeMemberFile(file))
 }
 
 export function encodeMemberFile({ nodeId, peers, list }: MemberFile): Uint8Array {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { decodeMemberFile, encodeMemberFile } from './member-file.ts'
-import { type Member, type MemberList, mergeLists, withAnnounced, withPeersOption } from './member-list.ts'
+import { type Member, type MemberList, mergeMemberLists, withAnnouncedAddress, withPeersOption } from './member-list.ts'
 import {
   decodeMemberRequest,
   decodeMemberResponse,
@@ -26,21 +26,21 @@ const fixture = (name: string): Buffer => readFileSync(new URL(`fixtures/${name}
 
 test('a stale list brings back neither a removed node nor an old address, and another cluster changes nothing', () => {
   const stale = listOf([1, 2, 3])
-  const present = withAnnounced(listOf([2, 3, 4], [1]), at(3, 'moved'))
-  assert.deepEqual(mergeLists(stale, present), present)
-  assert.deepEqual(mergeLists(present, stale), present)
-  assert.deepEqual(mergeLists(stale, { ...present, clusterId: 'other' }), stale)
+  const present = withAnnouncedAddress(listOf([2, 3, 4], [1]), at(3, 'moved'))
+  assert.deepEqual(mergeMemberLists(stale, present), present)
+  assert.deepEqual(mergeMemberLists(present, stale), present)
+  assert.deepEqual(mergeMemberLists(stale, { ...present, clusterId: 'other' }), stale)
 })
 
 test('--peers changes an address only where the operator has changed it', () => {
-  const list = withAnnounced(listOf([1, 2]), at(2, 'moved'))
+  const list = withAnnouncedAddress(listOf([1, 2]), at(2, 'moved'))
   const before = [at(1), at(2)]
   assert.equal(hostsOf(withPeersOption(list, { peers: before, before })), 'n1,moved')
   assert.equal(hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2, 'b')], before })), 'a,b')
   assert.equal(hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2)], before: [] })), 'a,moved')
 })
 
-const list = withAnnounced(listOf([2, 4], [1]), at(4, '::1'))
+const list = withAnnouncedAddress(listOf([2, 4], [1]), at(4, '::1'))
 
 test('the member file of version 1 opens; damage and a newer version are refused', () => {
   const file = { nodeId: asNodeId(4), peers: [at(1), at(2)], list }

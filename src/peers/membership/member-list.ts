@@ -29,7 +29,7 @@ export const isSameAddress = (a: NetAddress, b: NetAddress): boolean =>
   hostPort(a).toLowerCase() === hostPort(b).toLowerCase()
 
 /** Merges two lists. If two addresses have the same epoch, the one in `own` wins. A list of another cluster is ignored. */
-export function mergeLists(own: MemberList, other: MemberList): MemberList {
+export function mergeMemberLists(own: MemberList, other: MemberList): MemberList {
   if (own.clusterId !== other.clusterId) return own
   const removed = new Set([...own.removed, ...other.removed])
   const members = new Map<NodeId, Member>()
@@ -47,7 +47,7 @@ export function mergeLists(own: MemberList, other: MemberList): MemberList {
 }
 
 /** Returns the list with the node's address set to this one. The address epoch is incremented if the address changed. */
-export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddress): MemberList {
+export function withAnnouncedAddress(list: MemberList, { nodeId, host, port }: PeerAddress): MemberList {
   const members = list.members.map((member) =>
     member.nodeId !== nodeId || isSameAddress(member, { host, port })
       ? member
@@ -57,7 +57,7 @@ export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddr
 }
 
 /** Returns `own` with the node's address epoch raised, so that its address wins over a different one in `other`. */
-export function withReannounced(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
+export function withReannouncedAddress(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
   const stale = memberOf(other, nodeId)
   const members = own.members.map((member) =>
     member.nodeId !== nodeId || stale?.directoryId !== member.directoryId || isSameAddress(member, stale)

@@ -3,7 +3,7 @@
 // u32 length · JSON.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { LevelRange } from '../../base/format-level.ts'
+import type { FeatureLevelRange } from '../../base/format-level.ts'
 import type { Timers } from '../../env/env.ts'
 import { type Connection, type NetAddress, NetError } from '../../env/network.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
@@ -15,7 +15,7 @@ const LENGTH_BYTES = 4
 const MESSAGE_BYTES_MAX = 1 << 20
 
 /** Asks the receiver to merge this member list and return its own. */
-export interface ListRequest {
+export interface MemberListRequest {
   readonly kind: 'list'
   readonly list: MemberList | null
   /** The advertised Kafka ports of the member that the caller expects at this address. Older versions neither send nor read it. */
@@ -32,13 +32,13 @@ export interface JoinRequest {
   /** If false, the directory holds data, so it is admitted only if it is an existing member that has lost its member file. */
   readonly isEmpty: boolean
   readonly machine: string | null
-  readonly levels: LevelRange
+  readonly levels: FeatureLevelRange
   readonly listenerNames: readonly string[]
   /** From `--lost-directory`. */
   readonly lostDirectories: readonly string[]
 }
 
-export type MemberRequest = ListRequest | JoinRequest
+export type MemberRequest = MemberListRequest | JoinRequest
 
 export type MemberResponse =
   | { readonly kind: 'list'; readonly list: MemberList | null }

@@ -9,10 +9,10 @@ import { encodeMemberFile, type MemberFile, writeMemberFile } from './member-fil
 import {
   type MemberList,
   memberOf,
-  mergeLists,
-  withAnnounced,
+  mergeMemberLists,
+  withAnnouncedAddress,
   withPeersOption,
-  withReannounced,
+  withReannouncedAddress,
 } from './member-list.ts'
 
 export interface MemberTableOptions {
@@ -90,7 +90,9 @@ export class MemberTable {
     if (other.clusterId !== (this.#clusterId ?? other.clusterId)) return
     const empty = { clusterId: other.clusterId, members: [], removed: [] }
     this.#set(
-      this.#list === undefined ? this.#withPeersOption(mergeLists(empty, other), []) : mergeLists(this.#list, other),
+      this.#list === undefined
+        ? this.#withPeersOption(mergeMemberLists(empty, other), [])
+        : mergeMemberLists(this.#list, other),
     )
   }
 
@@ -103,12 +105,12 @@ export class MemberTable {
     const list = this.#list
     if (list?.clusterId !== other.clusterId) return
     if (memberOf(list, nodeId)?.directoryId !== directoryId) return
-    this.#set(withReannounced(list, other, nodeId))
+    this.#set(withReannouncedAddress(list, other, nodeId))
   }
 
   /** Announces a new address on behalf of a node's replacement disk, which cannot do so itself until it has taken over. */
   announceFor(nodeId: NodeId, { host, port }: Omit<PeerAddress, 'nodeId'>): void {
-    if (this.#list !== undefined) this.#set(withAnnounced(this.#list, { nodeId, host, port }))
+    if (this.#list !== undefined) this.#set(withAnnouncedAddress(this.#list, { nodeId, host, port }))
   }
 
   /** Resolves to true once the current list is durable, or to false if the disk is full or the node is closing. */
@@ -133,7 +135,7 @@ export class MemberTable {
   #set(next: MemberList): void {
     const { self } = this.#options
     const isOwnEntry = memberOf(next, self.nodeId)?.directoryId === self.directoryId
-    const list = isOwnEntry ? withAnnounced(next, self) : next
+    const list = isOwnEntry ? withAnnouncedAddress(next, self) : next
     const before = this.#list
     if (this.#closed || JSON.stringify(list) === JSON.stringify(before)) return
     this.#list = list

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { type Connection, NetError } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import { NOT_TAKEN } from './client-lane.ts'
+import { HANDSHAKE_REFUSED_CODE } from './client-lane.ts'
 import { allUp, SimNode } from './testing/sim-node.ts'
 import type { NodeIdentity } from './transport.ts'
 
@@ -53,7 +53,10 @@ test('a client connection is identified by the node that opened it', async () =>
 test('a node without a client handler refuses the connection, and its peer session stays up', async () => {
   const { simulation, one, two } = await twoNodes()
   const refused = one.transport.connectClient(asNodeId(2), 1_000)
-  await assert.rejects(simulation.settle(refused), (error) => error instanceof NetError && error.code === NOT_TAKEN)
+  await assert.rejects(
+    simulation.settle(refused),
+    (error) => error instanceof NetError && error.code === HANDSHAKE_REFUSED_CODE,
+  )
   await simulation.run({ untilMs: simulation.nowMs + 3_000 })
   assert.ok(allUp([one, two]))
   two.host.kill()

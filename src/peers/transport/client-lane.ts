@@ -7,12 +7,12 @@ import { asNodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { type Connection, type ConnectionHandlers, NetError, type NetAddress } from '../../env/network.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
-import { keyFor, shouldEncrypt } from './encryption.ts'
+import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { PeerAddress } from './transport.ts'
 
 /** The error code for a peer that refuses this kind of connection. No request has been sent to it. */
-export const NOT_TAKEN = 'EPROTO'
+export const HANDSHAKE_REFUSED_CODE = 'EPROTO'
 
 /** The other side accepted the connection, but the handshake failed. `closed`: it closed the connection without a refusal. */
 export class HandshakeError extends NetError {
@@ -20,7 +20,7 @@ export class HandshakeError extends NetError {
   readonly detail: string
 
   constructor(to: string, fault: HandshakeFault | 'closed', detail: string) {
-    super(fault === 'closed' ? 'ECONNRESET' : NOT_TAKEN, `${to}: ${detail}`)
+    super(fault === 'closed' ? 'ECONNRESET' : HANDSHAKE_REFUSED_CODE, `${to}: ${detail}`)
     this.fault = fault
     this.detail = detail
   }
@@ -36,7 +36,7 @@ export class HandshakeTimeout extends NetError {
 export type DialContext = Pick<TransportContext, 'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'>
 
 /** Presents a connection that has finished its handshake as a fresh one. The code that ran the handshake forwards its events. */
-export class HandedConnection implements Connection {
+export class PostHandshakeConnection implements Connection {
   readonly remote: NetAddress
   readonly local: NetAddress
   readonly #connection: Connection
@@ -124,12 +124,12 @@ async function dial(context: DialContext, to: PeerAddress, options: DialOptions)
   const { lane, timeoutMs, encrypts } = options
   const name = lane === 'client' ? `node ${to.nodeId}` : hostPort(to)
   const { env, self, secret, encryption } = context
-  const key = keyFor(encryption, encrypts)
+  const key = sharedKeyOptions(encryption, encrypts)
   const connection = await env.network.connect(to, { timeoutMs, ...key })
   const { promise, resolve, reject } = Promise.withResolvers<Connection>()
   const nonce = context.nonce()
   const handshake = new DiallerHandshake({ self, to: to.nodeId, lane, secret, nonce })
-  let handed: HandedConnection | undefined
+  let handed: PostHandshakeConnection | undefined
   const fail = (error: NetError): void => {
     timeout.cancel()
     reject(error)
@@ -152,7 +152,7 @@ async function dial(context: DialContext, to: PeerAddress, options: DialOptions)
     if (step.kind === 'verified') connection.write([step.send])
     if (step.kind === 'accepted') {
       timeout.cancel()
-      handed = new HandedConnection(connection)
+      handed = new PostHandshakeConnection(connection)
       resolve(handed)
     }
     if (step.kind !== 'failed') return

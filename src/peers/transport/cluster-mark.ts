@@ -11,7 +11,7 @@ const MARK_BYTES = 8
 const HEAD_AND_MARK_BYTES = HEAD.length + MARK_BYTES
 
 /** Returns the nonce with the cluster's mark, or unchanged if `clusterId` is undefined. */
-export function marked(nonce: Uint8Array, clusterId: string | undefined): Uint8Array {
+export function withClusterMark(nonce: Uint8Array, clusterId: string | undefined): Uint8Array {
   if (clusterId === undefined) return nonce
   const said = nonce.slice()
   said.set(HEAD)
@@ -20,16 +20,16 @@ export function marked(nonce: Uint8Array, clusterId: string | undefined): Uint8A
 }
 
 /** Returns the nonce with its cluster mark erased. */
-export function unmarked(nonce: Uint8Array): Uint8Array {
+export function withoutClusterMark(nonce: Uint8Array): Uint8Array {
   return nonce.slice().fill(0, 0, HEAD_AND_MARK_BYTES)
 }
 
 /** Whether these are the nonces of two nodes that belong to different clusters. */
-export function areOfTwoClusters(mine: Uint8Array, theirs: Uint8Array): boolean {
-  return isMarked(mine) && isMarked(theirs) && !startsAlike(mine, theirs, HEAD_AND_MARK_BYTES)
+export function haveDifferentClusterMarks(mine: Uint8Array, theirs: Uint8Array): boolean {
+  return hasClusterMark(mine) && hasClusterMark(theirs) && !startsAlike(mine, theirs, HEAD_AND_MARK_BYTES)
 }
 
-export const isMarked = (nonce: Uint8Array): boolean => startsAlike(nonce, HEAD, HEAD.length)
+export const hasClusterMark = (nonce: Uint8Array): boolean => startsAlike(nonce, HEAD, HEAD.length)
 
 function startsAlike(a: Uint8Array, b: Uint8Array, bytes: number): boolean {
   return Buffer.compare(a.subarray(0, bytes), b.subarray(0, bytes)) === 0

@@ -3,7 +3,7 @@
 
 import type { Timer } from '../../env/env.ts'
 import { backoffMs, wideJitter } from '../../env/retry.ts'
-import { OutgoingLink, type OutgoingOwner } from './outgoing-link.ts'
+import { OutgoingLink, type OutgoingLinkOwner } from './outgoing-link.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, PeerAddress } from './transport.ts'
 
@@ -20,15 +20,15 @@ export class Dialler {
   readonly #context: TransportContext
   readonly #to: PeerAddress
   readonly #lane: Lane
-  readonly #owner: OutgoingOwner
+  readonly #owner: OutgoingLinkOwner
   #attempt: OutgoingLink | undefined
   #timer: Timer | undefined
-  #looking: Timer | undefined
+  #recheckTimer: Timer | undefined
   #failures = 0
 
   constructor(
     context: TransportContext,
-    options: { readonly to: PeerAddress; readonly lane: Lane; readonly owner: OutgoingOwner },
+    options: { readonly to: PeerAddress; readonly lane: Lane; readonly owner: OutgoingLinkOwner },
   ) {
     this.#context = context
     this.#to = options.to
@@ -40,7 +40,7 @@ export class Dialler {
   now(): void {
     const attempt = this.#attempt
     if (attempt !== undefined) {
-      if (!this.#hangs(attempt)) return this.#lookAgain(attempt)
+      if (!this.#hangs(attempt)) return this.#scheduleRecheck(attempt)
       attempt.destroy()
     }
     this.#timer?.cancel()
@@ -60,7 +60,7 @@ export class Dialler {
   }
 
   stop(): void {
-    this.#looking?.cancel()
+    this.#recheckTimer?.cancel()
     this.#attempt?.destroy()
     this.#attempt = undefined
     this.#timer?.cancel()
@@ -68,7 +68,7 @@ export class Dialler {
   }
 
   /** Resets the backoff. */
-  resetPause(): void {
+  resetBackoff(): void {
     this.#failures = 0
   }
 
@@ -87,9 +87,9 @@ export class Dialler {
   }
 
   /** Checks the attempt again later. The peer has already connected and is waiting, so `now` may not be called again. */
-  #lookAgain(attempt: OutgoingLink): void {
-    this.#looking?.cancel()
-    this.#looking = this.#context.env.timers.after(LOST_MS, () => {
+  #scheduleRecheck(attempt: OutgoingLink): void {
+    this.#recheckTimer?.cancel()
+    this.#recheckTimer = this.#context.env.timers.after(LOST_MS, () => {
       if (this.#attempt === attempt) this.now()
     })
   }

@@ -36,21 +36,21 @@ export function transportEncryption(
 }
 
 /** Returns the welcome nonce with this node's encryption offer embedded. */
-export function offering(nonce: Uint8Array, encryption: TransportEncryption | undefined): Uint8Array {
+export function withEncryptionOffer(nonce: Uint8Array, encryption: TransportEncryption | undefined): Uint8Array {
   if (encryption === undefined) return nonce
   const said = nonce.slice()
   said.set(ENDINGS[encryption.policy === 'required' ? 'insists' : 'able'], NONCE_BYTES - ENDING_BYTES)
   return said
 }
 
-export function offerIn(nonce: Uint8Array): EncryptionOffer | undefined {
+export function readEncryptionOffer(nonce: Uint8Array): EncryptionOffer | undefined {
   const ending = nonce.subarray(NONCE_BYTES - ENDING_BYTES)
   if (Buffer.compare(ending, ENDINGS.able) === 0) return 'able'
   return Buffer.compare(ending, ENDINGS.insists) === 0 ? 'insists' : undefined
 }
 
 /** Returns the connection options that enable encryption, if it is wanted and possible. */
-export function keyFor(
+export function sharedKeyOptions(
   encryption: TransportEncryption | undefined,
   encrypts: boolean,
 ): { readonly sharedKey?: Uint8Array } {

@@ -6,7 +6,7 @@ import { putBytes } from '../../base/put-bytes.ts'
 export const FRAME_HEADER_BYTES = 8
 
 /** Optional hints that a sender passes along with a frame's payload. */
-export interface FrameNotes {
+export interface FrameSendOptions {
   /** The precomputed `payloadCrc`, so that a frame sent to several nodes is checksummed once. */
   readonly crc?: number
   /** Called once the payload's memory may be reused. It may never be called, and is not called for a frame that was not queued. */

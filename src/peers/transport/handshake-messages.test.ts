@@ -10,7 +10,7 @@ import {
   encodeMessage,
   MESSAGE_BYTES_MAX,
   NONCE_BYTES,
-  type Decoded,
+  type HandshakeDecodeResult,
   type HandshakeMessage,
 } from './handshake-messages.ts'
 
@@ -50,7 +50,7 @@ function sealed(bytes: Uint8Array): Uint8Array {
   return bytes
 }
 
-const faultOf = (decoded: Decoded): string => (decoded.kind === 'fault' ? decoded.fault : decoded.kind)
+const faultOf = (decoded: HandshakeDecodeResult): string => (decoded.kind === 'fault' ? decoded.fault : decoded.kind)
 
 test('messages round-trip', () => {
   fc.assert(

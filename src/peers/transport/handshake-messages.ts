@@ -13,7 +13,7 @@ import type { Lane, NodeIdentity } from './transport.ts'
  * The purpose of a connection: a lane's frames, a Kafka client's bytes, or a membership request (`client-lane.ts`). A build rejects
  * an unknown purpose as malformed.
  */
-export type Purpose = Lane | 'client' | 'member'
+export type ConnectionPurpose = Lane | 'client' | 'member'
 
 const MAGIC_BYTES = [...'CHRN'].map((letter) => letter.charCodeAt(0))
 /** The version of the handshake and of all frames after it. Nodes that would misread each other's frames refuse to connect. */
@@ -32,13 +32,13 @@ export const MESSAGE_BYTES_MAX = HEADER_BYTES + BODY_BYTES_MAX + CRC_BYTES
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 /** A scratch buffer shared by all message bodies. Each body is copied out before the next is written. */
-const bodyRoom = new Uint8Array(BODY_BYTES_MAX)
-const bodyView = new DataView(bodyRoom.buffer)
+const bodyScratch = new Uint8Array(BODY_BYTES_MAX)
+const bodyView = new DataView(bodyScratch.buffer)
 
 /** The dialler's first message. */
-export interface Hello {
+export interface HandshakeHello {
   readonly kind: 'hello'
-  readonly lane: Purpose
+  readonly lane: ConnectionPurpose
   readonly hasSecret: boolean
   readonly from: NodeIdentity
   /** The node that the dialler wants to reach. */
@@ -47,7 +47,7 @@ export interface Hello {
 }
 
 /** The acceptor's response to a hello. `proof` covers the hello and this message. */
-export interface Welcome {
+export interface HandshakeWelcome {
   readonly kind: 'welcome'
   readonly hasSecret: boolean
   readonly from: NodeIdentity
@@ -56,7 +56,7 @@ export interface Welcome {
 }
 
 /** The dialler's proof over hello and welcome. */
-export interface Proof {
+export interface HandshakeProof {
   readonly kind: 'proof'
   readonly proof: Uint8Array
 }
@@ -67,17 +67,17 @@ export interface AcceptedMessage {
 }
 
 /** Ends the handshake. Either side may send it. */
-export interface Refused {
+export interface HandshakeRefusal {
   readonly kind: 'refused'
   readonly cause: RefusalCause
   /** For the other side's log. */
   readonly reason: string
 }
 
-export type HandshakeMessage = Hello | Welcome | Proof | AcceptedMessage | Refused
+export type HandshakeMessage = HandshakeHello | HandshakeWelcome | HandshakeProof | AcceptedMessage | HandshakeRefusal
 
 const KINDS = { hello: 1, welcome: 2, proof: 3, accepted: 4, refused: 5 } as const
-const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<Purpose, number>
+const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<ConnectionPurpose, number>
 const PURPOSES = ['control', 'data', 'client', 'member'] as const
 
 /** A cause's wire number is its index here, so never reorder the list. An unknown number decodes as `other`. */
@@ -153,7 +153,7 @@ function writeBody(body: BodyWriter, message: HandshakeMessage): void {
   }
 }
 
-export type Decoded =
+export type HandshakeDecodeResult =
   | { readonly kind: 'incomplete' }
   | { readonly kind: 'message'; readonly message: HandshakeMessage }
   /** `foreign` means that the bytes are not Chronik's protocol. */
@@ -163,7 +163,7 @@ export type Decoded =
  * Reads the one message that `bytes` must hold. The two sides take turns, so bytes after it are a fault; no more than
  * `MESSAGE_BYTES_MAX` are ever needed.
  */
-export function decodeMessage(bytes: Uint8Array): Decoded {
+export function decodeMessage(bytes: Uint8Array): HandshakeDecodeResult {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (MAGIC_BYTES.some((byte, i) => i < bytes.byteLength && bytes[i] !== byte)) {
     return { kind: 'fault', fault: 'foreign', detail: 'the other side is not a Chronik node' }
@@ -193,7 +193,7 @@ export function decodeMessage(bytes: Uint8Array): Decoded {
   return { kind: 'message', message }
 }
 
-function malformed(detail: string): Decoded {
+function malformed(detail: string): HandshakeDecodeResult {
   return { kind: 'fault', fault: 'malformed', detail }
 }
 
@@ -245,7 +245,7 @@ class BodyWriter {
   }
 
   raw(bytes: Uint8Array): void {
-    bodyRoom.set(bytes, this.#at)
+    bodyScratch.set(bytes, this.#at)
     this.#at += bytes.byteLength
   }
 
@@ -263,7 +263,7 @@ class BodyWriter {
 
   /** Valid until the next body is begun. */
   bytes(): Uint8Array {
-    return bodyRoom.subarray(0, this.#at)
+    return bodyScratch.subarray(0, this.#at)
   }
 }
 
@@ -310,13 +310,13 @@ class BodyReader {
     const directoryId = this.text()
     const bootId = this.text()
     if (directoryId === undefined || bootId === undefined) return undefined
-    if (!isId(directoryId) || !isId(bootId)) return undefined
+    if (!isValidHandshakeId(directoryId) || !isValidHandshakeId(bootId)) return undefined
     return { nodeId, directoryId, bootId }
   }
 }
 
 /** Whether a directory id or boot id has a length that handshake messages can carry. */
-export function isId(id: string): boolean {
+export function isValidHandshakeId(id: string): boolean {
   const { byteLength } = encoder.encode(id)
   return byteLength > 0 && byteLength <= ID_BYTES_MAX
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import {
-  acceptance,
+  encodeHandshakeAccepted,
   AcceptorHandshake,
   DiallerHandshake,
   refuseHandshake,
@@ -80,7 +80,7 @@ for (const secrets of [
     assert.deepEqual(verified.peer, process(2))
     const proven = acceptor.receive(verified.send)
     assert.deepEqual(proven, { kind: 'verified', peer: process(1), lane: 'data' })
-    assert.deepEqual(dialler.receive(acceptance()), { kind: 'accepted' })
+    assert.deepEqual(dialler.receive(encodeHandshakeAccepted()), { kind: 'accepted' })
   })
 }
 
@@ -171,8 +171,8 @@ test('a modified lane or identity is rejected, even with valid checksums', () =>
 
 test('messages out of turn, foreign bytes and other versions end the handshake', () => {
   const fault = (step: DiallerStep | AcceptorStep): string => (step.kind === 'failed' ? step.fault : step.kind)
-  assert.equal(fault(pair().dialler.receive(acceptance())), 'malformed')
-  assert.equal(fault(pair().acceptor.receive(acceptance())), 'malformed')
+  assert.equal(fault(pair().dialler.receive(encodeHandshakeAccepted())), 'malformed')
+  assert.equal(fault(pair().acceptor.receive(encodeHandshakeAccepted())), 'malformed')
   const { dialler, acceptor } = pair()
   acceptor.receive(dialler.hello)
   assert.equal(fault(acceptor.receive(dialler.hello)), 'malformed')

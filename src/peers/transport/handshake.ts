@@ -14,18 +14,18 @@
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
-import { areOfTwoClusters, isMarked, unmarked } from './cluster-mark.ts'
-import { offerIn, type EncryptionOffer } from './encryption.ts'
+import { haveDifferentClusterMarks, hasClusterMark, withoutClusterMark } from './cluster-mark.ts'
+import { readEncryptionOffer, type EncryptionOffer } from './encryption.ts'
 import {
   decodeMessage,
   encodeMessage,
   MESSAGE_BYTES_MAX,
   NONCE_BYTES,
   type HandshakeMessage,
-  type Hello,
-  type Purpose,
+  type HandshakeHello,
+  type ConnectionPurpose,
   type RefusalCause,
-  type Welcome,
+  type HandshakeWelcome,
 } from './handshake-messages.ts'
 import type { NodeIdentity } from './transport.ts'
 
@@ -90,8 +90,8 @@ function outOfTurn(message: HandshakeMessage, claimed?: NodeId): HandshakeFailur
 function proofOf(
   side: 'dialler' | 'acceptor',
   secret: Uint8Array | undefined,
-  hello: Hello,
-  welcome: Omit<Welcome, 'proof'>,
+  hello: HandshakeHello,
+  welcome: Omit<HandshakeWelcome, 'proof'>,
 ): Uint8Array {
   // Each encoded message contains its own length, so the concatenation is unambiguous.
   return hmacSha256(secret ?? new Uint8Array(0), [
@@ -109,7 +109,7 @@ const oneSided = (mine: boolean): string =>
 export interface DiallerOptions {
   readonly self: NodeIdentity
   readonly to: NodeId
-  readonly lane: Purpose
+  readonly lane: ConnectionPurpose
   readonly secret: Uint8Array | undefined
   readonly nonce: Uint8Array
 }
@@ -129,7 +129,7 @@ export type DiallerStep =
 export class DiallerHandshake {
   readonly hello: Uint8Array
   readonly #options: DiallerOptions
-  readonly #hello: Hello
+  readonly #hello: HandshakeHello
   readonly #buffer = new MessageBuffer()
   #proved = false
 
@@ -146,14 +146,14 @@ export class DiallerHandshake {
     if (message.kind === 'more' || message.kind === 'failed') return message
     if (message.kind === 'refused') return refusedByPeer(message, this.#options.to)
     if (message.kind === 'accepted' && this.#proved) return { kind: 'accepted' }
-    if (message.kind === 'welcome' && !this.#proved) return this.#welcomed(message)
+    if (message.kind === 'welcome' && !this.#proved) return this.#onWelcome(message)
     return outOfTurn(message, this.#options.to)
   }
 
-  #welcomed(welcome: Welcome): DiallerStep {
+  #onWelcome(welcome: HandshakeWelcome): DiallerStep {
     const { to, secret } = this.#options
     const { from } = welcome
-    if (areOfTwoClusters(this.#hello.nonce, welcome.nonce)) {
+    if (haveDifferentClusterMarks(this.#hello.nonce, welcome.nonce)) {
       const reason = `the address of node ${to} belongs to node ${from.nodeId} of another cluster`
       return refuseHandshake('other-cluster', reason, to)
     }
@@ -169,7 +169,7 @@ export class DiallerHandshake {
     this.#proved = true
     const proof = proofOf('dialler', secret, this.#hello, welcome)
     const send = encodeMessage({ kind: 'proof', proof })
-    return { kind: 'verified', peer: from, encryption: offerIn(welcome.nonce), send }
+    return { kind: 'verified', peer: from, encryption: readEncryptionOffer(welcome.nonce), send }
   }
 }
 
@@ -185,14 +185,14 @@ export interface AcceptorOptions {
 export type AcceptorStep =
   | More
   | { readonly kind: 'send'; readonly send: Uint8Array }
-  /** The dialler is authenticated. Respond with `acceptance()`, or with the result of `refuseHandshake`. */
-  | { readonly kind: 'verified'; readonly peer: NodeIdentity; readonly lane: Purpose }
+  /** The dialler is authenticated. Respond with `encodeHandshakeAccepted()`, or with the result of `refuseHandshake`. */
+  | { readonly kind: 'verified'; readonly peer: NodeIdentity; readonly lane: ConnectionPurpose }
   | HandshakeFailure
 
 export class AcceptorHandshake {
   readonly #options: AcceptorOptions
   readonly #buffer = new MessageBuffer()
-  #asked: { readonly hello: Hello; readonly welcome: Omit<Welcome, 'proof'> } | undefined
+  #asked: { readonly hello: HandshakeHello; readonly welcome: Omit<HandshakeWelcome, 'proof'> } | undefined
 
   constructor(options: AcceptorOptions) {
     assert(options.nonce.byteLength === NONCE_BYTES, () => `a nonce of ${options.nonce.byteLength} bytes`)
@@ -205,24 +205,24 @@ export class AcceptorHandshake {
     const claimed = this.#asked?.hello.from.nodeId
     if (message.kind === 'refused') return refusedByPeer(message, claimed)
     if (message.kind === 'hello' && this.#asked === undefined) {
-      const step = this.#greeted(message)
-      return step.kind === 'failed' ? { ...step, callerHasCluster: isMarked(message.nonce) } : step
+      const step = this.#onHello(message)
+      return step.kind === 'failed' ? { ...step, callerHasCluster: hasClusterMark(message.nonce) } : step
     }
-    if (message.kind === 'proof' && this.#asked !== undefined) return this.#proven(message.proof)
+    if (message.kind === 'proof' && this.#asked !== undefined) return this.#onProof(message.proof)
     return outOfTurn(message, claimed)
   }
 
-  #greeted(hello: Hello): AcceptorStep {
+  #onHello(hello: HandshakeHello): AcceptorStep {
     const { self, secret } = this.#options
     const { nodeId } = hello.from
     // Law R6: this node may be a duplicate of one of the caller's members, which only the caller's member list can show. A caller
     // sends that list after `wrong-node`, on a membership connection, and only to a node whose nonce is not marked with another
     // cluster.
-    const isOtherCluster = areOfTwoClusters(this.#options.nonce, hello.nonce)
+    const isOtherCluster = haveDifferentClusterMarks(this.#options.nonce, hello.nonce)
     if (isOtherCluster && hello.lane !== 'member') {
       return refuseHandshake('wrong-node', `this is node ${self.nodeId} of another cluster`, nodeId)
     }
-    const nonce = isOtherCluster ? unmarked(this.#options.nonce) : this.#options.nonce
+    const nonce = isOtherCluster ? withoutClusterMark(this.#options.nonce) : this.#options.nonce
     // A joining node knows neither its own id nor this node's, and one with a stale list of members may be wrong about both.
     const misdirected = hello.lane === 'member' ? undefined : this.#checkIds(hello)
     if (misdirected !== undefined) return misdirected
@@ -241,7 +241,7 @@ export class AcceptorHandshake {
     return { kind: 'send', send: encodeMessage({ ...welcome, proof }) }
   }
 
-  #checkIds(hello: Hello): HandshakeFailure | undefined {
+  #checkIds(hello: HandshakeHello): HandshakeFailure | undefined {
     const { self, isPeer } = this.#options
     const { nodeId } = hello.from
     if (hello.from.bootId === self.bootId) {
@@ -261,7 +261,7 @@ export class AcceptorHandshake {
     return undefined
   }
 
-  #proven(proof: Uint8Array): AcceptorStep {
+  #onProof(proof: Uint8Array): AcceptorStep {
     assert(this.#asked !== undefined, 'a proof before the hello')
     const { hello, welcome } = this.#asked
     if (!equalMacs(proof, proofOf('dialler', this.#options.secret, hello, welcome))) {
@@ -271,6 +271,6 @@ export class AcceptorHandshake {
   }
 }
 
-export function acceptance(): Uint8Array {
+export function encodeHandshakeAccepted(): Uint8Array {
   return encodeMessage({ kind: 'accepted' })
 }

@@ -7,7 +7,7 @@ import { asNodeId } from '../../base/brand.ts'
 import type { Env } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import { acceptance, AcceptorHandshake, DiallerHandshake } from './handshake.ts'
+import { encodeHandshakeAccepted, AcceptorHandshake, DiallerHandshake } from './handshake.ts'
 import { decodeMessage, encodeMessage, NONCE_BYTES } from './handshake-messages.ts'
 import { hostName, RAFT_PORT, SECRET, SimNode, startCluster } from './testing/sim-node.ts'
 import type { Lane } from './transport.ts'
@@ -220,7 +220,7 @@ test('the process that this node dialled wins, even if another process connected
   await stage.simulation.run({ until: () => welcomed.length === 1 })
   const other = await stage.dial('control', 'other')
   assert.equal(other.message, 'accepted')
-  welcomed[0]?.write([acceptance()])
+  welcomed[0]?.write([encodeHandshakeAccepted()])
   await later(stage.simulation, 50)
   assert.ok(other.isClosed)
   assert.equal((await stage.dial('control', 'other')).message, 'occupied')

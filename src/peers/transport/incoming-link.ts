@@ -4,10 +4,10 @@ import type { NodeId } from '../../base/brand.ts'
 import type { Timer } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { offering } from './encryption.ts'
+import { withEncryptionOffer } from './encryption.ts'
 import { FrameReader } from './frames.ts'
 import {
-  acceptance,
+  encodeHandshakeAccepted,
   AcceptorHandshake,
   refuseHandshake,
   type AcceptorStep,
@@ -15,7 +15,7 @@ import {
 } from './handshake.ts'
 import type { RefusalCause } from './handshake-messages.ts'
 import { HANDSHAKE_MS_MAX } from './outgoing-link.ts'
-import { HandedConnection } from './client-lane.ts'
+import { PostHandshakeConnection } from './client-lane.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity } from './transport.ts'
 
@@ -27,7 +27,7 @@ export interface LinkRefusal {
   readonly reason: string
 }
 
-export interface IncomingOwner {
+export interface IncomingLinkOwner {
   /** Returns undefined to accept the connection, or a refusal, which is sent to the dialler. */
   admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): LinkRefusal | undefined
   /** Called after the acceptance was sent. The connection is not read until `release`. */
@@ -43,16 +43,16 @@ export interface IncomingLinkOptions {
   /** Increases with each accepted connection. */
   readonly sequence: number
   /** Returns the owner of this peer's connections, or undefined for an unknown node. */
-  readonly ownerOf: (nodeId: NodeId) => IncomingOwner | undefined
+  readonly ownerOf: (nodeId: NodeId) => IncomingLinkOwner | undefined
   readonly onFailed: (failure: HandshakeFailure, remote: string) => void
   /** Called when the connection has closed or has been handed to a client or membership handler. */
   readonly onGone: (link: IncomingLink) => void
 }
 
-interface Standing {
+interface EstablishedLink {
   readonly identity: NodeIdentity
   readonly lane: Lane
-  readonly owner: IncomingOwner
+  readonly owner: IncomingLinkOwner
   readonly frames: FrameReader
 }
 
@@ -61,9 +61,9 @@ export class IncomingLink {
   readonly #options: IncomingLinkOptions
   readonly #handshake: AcceptorHandshake
   readonly #timeout: Timer
-  #standing: Standing | undefined
+  #established: EstablishedLink | undefined
   /** Set for a client or membership connection, whose bytes are forwarded instead of being parsed as frames. */
-  #handed: HandedConnection | undefined
+  #handed: PostHandshakeConnection | undefined
   /** Whether any bytes, keepalives included, have arrived since the last `takeHeard`. */
   #heard = false
   #ended = false
@@ -78,7 +78,7 @@ export class IncomingLink {
       isPeer: (nodeId) => ownerOf(nodeId) !== undefined,
       secret,
       lacksEncryption: context.encryption?.policy === 'required' && !this.isEncrypted,
-      nonce: offering(context.nonce(), context.encryption),
+      nonce: withEncryptionOffer(context.nonce(), context.encryption),
     })
     this.#timeout = env.timers.after(HANDSHAKE_MS_MAX, () => {
       this.#fail(refuseHandshake('malformed', `no handshake in ${HANDSHAKE_MS_MAX} ms`))
@@ -86,7 +86,7 @@ export class IncomingLink {
     context.opened(connection)
     connection.start({
       onData: (chunk) => this.#receive(chunk),
-      room: (bytesMin) => this.#standing?.frames.lendRoom(bytesMin),
+      room: (bytesMin) => this.#established?.frames.lendRoom(bytesMin),
       onClose: (error) => {
         context.gone(connection)
         options.onGone(this)
@@ -97,8 +97,8 @@ export class IncomingLink {
     })
   }
 
-  get isStanding(): boolean {
-    return this.#standing !== undefined
+  get isEstablished(): boolean {
+    return this.#established !== undefined
   }
 
   get isEncrypted(): boolean {
@@ -127,11 +127,11 @@ export class IncomingLink {
   #receive(chunk: Uint8Array): void {
     if (this.#ended) return
     if (this.#handed !== undefined) this.#handed.received(chunk)
-    else if (this.#standing !== undefined) this.#deliver(this.#standing, chunk)
-    else this.#take(this.#handshake.receive(chunk))
+    else if (this.#established !== undefined) this.#deliver(this.#established, chunk)
+    else this.#onHandshakeStep(this.#handshake.receive(chunk))
   }
 
-  #deliver({ identity, lane, owner, frames }: Standing, chunk: Uint8Array): void {
+  #deliver({ identity, lane, owner, frames }: EstablishedLink, chunk: Uint8Array): void {
     this.#heard = true
     for (const frame of frames.push(chunk)) {
       try {
@@ -152,7 +152,7 @@ export class IncomingLink {
     this.#lose(fault)
   }
 
-  #take(step: AcceptorStep): void {
+  #onHandshakeStep(step: AcceptorStep): void {
     const { connection } = this.#options
     switch (step.kind) {
       case 'more':
@@ -180,9 +180,9 @@ export class IncomingLink {
     }
     this.#timeout.cancel()
     const frames = new FrameReader({ frameBytesMax: context.frameBytesMax })
-    this.#standing = { identity, lane, owner, frames }
+    this.#established = { identity, lane, owner, frames }
     connection.pause()
-    connection.write([acceptance()])
+    connection.write([encodeHandshakeAccepted()])
     owner.onAdmitted(this, identity, lane)
   }
 
@@ -197,8 +197,8 @@ export class IncomingLink {
     clients.add(connection)
     // A handed-over connection neither counts towards the limit on incoming links nor can be evicted.
     onGone(this)
-    this.#handed = new HandedConnection(connection)
-    connection.write([acceptance()])
+    this.#handed = new PostHandshakeConnection(connection)
+    connection.write([encodeHandshakeAccepted()])
     take(identity, this.#handed)
   }
 
@@ -220,7 +220,7 @@ export class IncomingLink {
     if (this.#ended) return
     this.#ended = true
     this.#timeout.cancel()
-    const standing = this.#standing
+    const standing = this.#established
     if (standing !== undefined) standing.owner.onLost(this, standing.lane, reason)
   }
 }

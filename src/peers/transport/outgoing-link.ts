@@ -3,11 +3,11 @@
 import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
 import { NetError, NO_ENCRYPTION, OTHER_KEY, type Connection } from '../../env/network.ts'
-import { keyFor, shouldEncrypt } from './encryption.ts'
-import type { FrameNotes } from './frames.ts'
+import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
+import type { FrameSendOptions } from './frames.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
 import { type EntryQueue, SendQueue } from './send-queue.ts'
-import { type ReachFault, reachFaultOf } from './unreached.ts'
+import { type ConnectFault, connectFaultOf } from './unreached.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity, PeerAddress } from './transport.ts'
 
@@ -23,15 +23,15 @@ export const HANDSHAKE_MS_MAX = 5_000
  * space for two of the largest frames and never refuses one because of a large frame ahead of it. Senders of large frames must check
  * the pending bytes.
  */
-export const HIGH_MARK_BYTES = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<Lane, number>
+export const LANE_PENDING_BYTES_MAX = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<Lane, number>
 
 /**
  * Why a dial failed: a handshake refusal or a connection error. `unencrypted` also means that this side abandoned the connection in
  * order to encrypt.
  */
-export type DialFault = HandshakeFault | ReachFault | 'unwanted'
+export type DialFault = HandshakeFault | ConnectFault | 'unwanted'
 
-export interface OutgoingOwner {
+export interface OutgoingLinkOwner {
   /** Whether new connections are dialled with encryption. */
   readonly encrypts: boolean
   /** Called when the peer has authenticated. Returns a reason if the connection is not wanted. */
@@ -47,7 +47,7 @@ export interface OutgoingLinkOptions {
   readonly context: TransportContext
   readonly to: PeerAddress
   readonly lane: Lane
-  readonly owner: OutgoingOwner
+  readonly owner: OutgoingLinkOwner
 }
 
 export class OutgoingLink {
@@ -70,7 +70,7 @@ export class OutgoingLink {
     this.isEncrypted = encrypts
     this.lane = lane
     this.#waitsSinceMs = context.env.clock.monotonicMs()
-    const key = keyFor(context.encryption, encrypts)
+    const key = sharedKeyOptions(context.encryption, encrypts)
     context.env.network.connect(to, { timeoutMs: CONNECT_MS_MAX, ...key }).then(
       (connection) => this.#connected(connection),
       (error: unknown) => {
@@ -80,7 +80,7 @@ export class OutgoingLink {
         const why = context.encryption?.policy === 'required' ? TOO_OLD : HINDERED
         if (code === OTHER_KEY) this.#end('secret-mismatch', 'the cluster secrets differ')
         else if (code === NO_ENCRYPTION) this.#end('network', `${message}; ${why}`)
-        else this.#end(reachFaultOf(code), message)
+        else this.#end(connectFaultOf(code), message)
       },
     )
   }
@@ -104,7 +104,7 @@ export class OutgoingLink {
   }
 
   /** Returns false if the queue is above its high mark. */
-  send(frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+  send(frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     assert(this.#queue !== undefined, 'frames follow the handshake')
     return this.#queue.push(frame, notes)
   }
@@ -166,10 +166,10 @@ export class OutgoingLink {
       connection.destroy()
       return this.#end('malformed', 'unexpected frame on an outgoing connection')
     }
-    this.#take(connection, this.#handshake.receive(chunk))
+    this.#onHandshakeStep(connection, this.#handshake.receive(chunk))
   }
 
-  #take(connection: Connection, step: DiallerStep): void {
+  #onHandshakeStep(connection: Connection, step: DiallerStep): void {
     const { owner } = this.#options
     switch (step.kind) {
       case 'more':
@@ -190,7 +190,7 @@ export class OutgoingLink {
         return
       }
       case 'accepted':
-        return this.#stand(connection)
+        return this.#establish(connection)
       case 'failed':
         if (step.send === undefined) connection.destroy()
         else {
@@ -201,7 +201,7 @@ export class OutgoingLink {
     }
   }
 
-  #stand(connection: Connection): void {
+  #establish(connection: Connection): void {
     const { context, lane, owner } = this.#options
     assert(this.#identity !== undefined, 'accepted before verified')
     this.#timeout?.cancel()
@@ -209,7 +209,7 @@ export class OutgoingLink {
     this.#queue = new SendQueue({
       connection,
       timers: context.env.timers,
-      highMarkBytes: HIGH_MARK_BYTES[lane],
+      highMarkBytes: LANE_PENDING_BYTES_MAX[lane],
       onDrain: () => owner.onRoom(this),
     })
     owner.onStanding(this, this.#identity)

@@ -7,12 +7,12 @@
 import type { LogFields } from '../../env/env.ts'
 import type { Lane, NodeIdentity, PeerAddress, PeerState } from './transport.ts'
 import { Dialler } from './dialler.ts'
-import type { FrameNotes } from './frames.ts'
-import type { IncomingLink, IncomingOwner, LinkRefusal } from './incoming-link.ts'
-import type { DialFault, OutgoingLink, OutgoingOwner } from './outgoing-link.ts'
+import type { FrameSendOptions } from './frames.ts'
+import type { IncomingLink, IncomingLinkOwner, LinkRefusal } from './incoming-link.ts'
+import type { DialFault, OutgoingLink, OutgoingLinkOwner } from './outgoing-link.ts'
 import type { EntryQueue } from './send-queue.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { unreachedText } from './unreached.ts'
+import { describeConnectFault } from './unreached.ts'
 import type { TransportContext } from './transport-context.ts'
 
 /** A session that lasted this long resets the reconnect backoff. */
@@ -29,7 +29,7 @@ const RETRIABLE: ReadonlySet<DialFault> = new Set([
 ])
 const OTHER_IDENTITY: ReadonlySet<DialFault> = new Set(['unknown-node', 'wrong-node'])
 /** How long a peer may be unreachable before the reason is logged. */
-const MISSED_MS = 10_000
+const UNREACHABLE_WARN_MS = 10_000
 /** A session ends after this many ticks without a byte from a peer that is up, or without the peer coming up. */
 const QUIET_TICKS_MAX = 4
 /** The same limit for the data lane alone. It is higher, because a congested path may lose several packets in a row. */
@@ -46,7 +46,7 @@ interface Session {
   quietDataTicks: number
 }
 
-export class PeerLinks implements OutgoingOwner, IncomingOwner {
+export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
   readonly #context: TransportContext
   readonly #address: PeerAddress
   readonly #diallers: { readonly [K in Lane]: Dialler }
@@ -56,9 +56,9 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   #trouble: string | undefined
   #mismatch: PeerState['mismatch']
   /** Whether the unresolved host name has been logged. Reset when the peer comes up. */
-  #saidUnknown = false
+  #loggedUnknownHost = false
   /** The monotonic time since which the peer has been unreachable. Undefined once that has been logged. */
-  #missedSinceMs: number | undefined
+  #unreachableSinceMs: number | undefined
   /** True if a frame was refused because the data lane was not established yet. */
   #wantsData = false
   #closed = false
@@ -111,12 +111,12 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   }
 
   start(): void {
-    this.#missedSinceMs = this.#context.env.clock.monotonicMs()
+    this.#unreachableSinceMs = this.#context.env.clock.monotonicMs()
     this.#diallers.control.now()
   }
 
   /** Returns false if the peer is down, or the lane is not established yet or is above its high mark. */
-  send(lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+  send(lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     if (this.identity === undefined) return false
     const link = this.#session?.outgoing.get(lane)
     if (link !== undefined) return link.send(frame, notes)
@@ -192,7 +192,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
       this.#trouble = undefined
       this.#mismatch = 'one-way'
       this.#diallers.data.now()
-      this.#rise(session)
+      this.#markUpIfReady(session)
     } else if (this.#wantsData) {
       this.#wantsData = false
       this.#context.handlers.onDrain(this.#address.nodeId, lane)
@@ -254,7 +254,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     session.incoming.set(lane, link)
     // The peer is evidently reachable, so dial back at once.
     if (!session.outgoing.has('control')) this.#diallers.control.now()
-    if (session.upSinceMs === undefined) this.#rise(session)
+    if (session.upSinceMs === undefined) this.#markUpIfReady(session)
     else link.release()
   }
 
@@ -268,7 +268,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
   }
 
   /** Marks the peer as up if both control connections are established. */
-  #rise(session: Session): void {
+  #markUpIfReady(session: Session): void {
     if (!session.outgoing.has('control') || !session.incoming.has('control')) return
     const { clock, log } = this.#context.env
     const { identity } = session
@@ -276,7 +276,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     session.quietTicks = 0
     this.#lastError = undefined
     this.#mismatch = undefined
-    this.#saidUnknown = false
+    this.#loggedUnknownHost = false
     const encrypted = this.#isEncrypted
     log.debug('a peer connected', { peer: identity.nodeId, boot: identity.bootId, encrypted })
     this.#context.handlers.onPeerUp(identity)
@@ -296,19 +296,19 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     const { control, data } = this.#diallers
     data.stop()
     if (upSinceMs !== undefined && env.clock.monotonicMs() - upSinceMs >= GOOD_SESSION_MS) {
-      control.resetPause()
-      data.resetPause()
+      control.resetBackoff()
+      data.resetBackoff()
     }
     control.later()
     if (upSinceMs === undefined) return
-    this.#missedSinceMs = env.clock.monotonicMs()
+    this.#unreachableSinceMs = env.clock.monotonicMs()
     env.log.debug('a peer disconnected', { peer: identity.nodeId, boot: identity.bootId, reason })
     handlers.onPeerDown(identity, reason)
   }
 
   #dialFailed(lane: Lane, fault: DialFault, reason: string): void {
     this.#lastError = reason
-    this.#trouble = unreachedText(fault, this.#address, reason)
+    this.#trouble = describeConnectFault(fault, this.#address, reason)
     this.#mismatch = OTHER_IDENTITY.has(fault) ? 'identity' : undefined
     const address = hostPort(this.#address)
     const fields = { event: 'node', node: this.#address.nodeId, address, lane, reason }
@@ -318,20 +318,20 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
       return
     }
     if (this.identity !== undefined) return
-    if (fault === 'unknown-name' && !this.#saidUnknown) {
-      this.#saidUnknown = true
+    if (fault === 'unknown-name' && !this.#loggedUnknownHost) {
+      this.#loggedUnknownHost = true
       const what = 'the host name of a node does not resolve yet; retrying'
       this.#context.env.log.info(what, fields)
     }
-    this.#miss(fields)
+    this.#warnUnreachable(fields)
   }
 
   /** Logs that the peer is unreachable, once per outage. */
-  #miss(fields: LogFields): void {
+  #warnUnreachable(fields: LogFields): void {
     const { clock, log } = this.#context.env
-    if (this.#missedSinceMs === undefined) return
-    if (clock.monotonicMs() - this.#missedSinceMs < MISSED_MS) return
-    this.#missedSinceMs = undefined
+    if (this.#unreachableSinceMs === undefined) return
+    if (clock.monotonicMs() - this.#unreachableSinceMs < UNREACHABLE_WARN_MS) return
+    this.#unreachableSinceMs = undefined
     log.warn('a node has been unreachable for ten seconds', fields)
   }
 }

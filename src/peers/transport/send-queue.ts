@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { type EntrySpace, FrameBuilder } from './frame-builder.ts'
-import { FRAME_HEADER_BYTES, frameHeader, type FrameNotes } from './frames.ts'
+import { FRAME_HEADER_BYTES, frameHeader, type FrameSendOptions } from './frames.ts'
 
 /** The approximate limit of one write. It equals a connection's high mark. */
 const HAND_OVER_BYTES = 1 << 20
@@ -49,7 +49,7 @@ export class SendQueue {
   }
 
   /** Queues a frame, or returns false if the queue is above its high mark. The chunks must not change until `onTaken` is called. */
-  push(payload: readonly Uint8Array[], notes?: FrameNotes): boolean {
+  push(payload: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     if (!this.#admit()) return false
     this.#seal()
     const header = frameHeader(payload, notes?.crc)

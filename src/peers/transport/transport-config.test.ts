@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { isLoopback } from '../../base/hosts.ts'
-import { checkConfig, TransportConfigError } from './transport-config.ts'
+import { checkTransportConfig, TransportConfigError } from './transport-config.ts'
 import type { TransportOptions } from './transport.ts'
 
 const env = new Simulation(1).host('a').boot()
@@ -24,7 +24,7 @@ function options(changes: Partial<TransportOptions>): TransportOptions {
 
 function complaint(changes: Partial<TransportOptions>): string {
   try {
-    checkConfig(options(changes))
+    checkTransportConfig(options(changes))
     return ''
   } catch (error) {
     assert.ok(error instanceof TransportConfigError)

@@ -1,7 +1,7 @@
 // Validates the transport's configuration before the Raft port opens.
 
 import { hostPort, isLoopback } from '../../base/hosts.ts'
-import { isId } from './handshake-messages.ts'
+import { isValidHandshakeId } from './handshake-messages.ts'
 import type { TransportOptions } from './transport.ts'
 
 /** The transport's configuration is invalid. The message tells the operator what is wrong. */
@@ -13,9 +13,9 @@ export class TransportConfigError extends Error {
  * Throws TransportConfigError. Without a cluster secret, anyone who can reach the port could join the cluster, so every address must
  * then be a loopback address.
  */
-export function checkConfig(options: TransportOptions): void {
+export function checkTransportConfig(options: TransportOptions): void {
   const { self, listen, peers, secret } = options
-  if (!isId(self.directoryId) || !isId(self.bootId)) {
+  if (!isValidHandshakeId(self.directoryId) || !isValidHandshakeId(self.bootId)) {
     throw new TransportConfigError('directory id and boot id must have 1 to 64 bytes')
   }
   const seen = new Set([self.nodeId])

@@ -13,14 +13,14 @@ import { type Connection, type NetAddress, NetError, type NetListener, OTHER_KEY
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { HandshakeFailure } from './handshake.ts'
 import { dialClient, dialMember } from './client-lane.ts'
-import { marked } from './cluster-mark.ts'
+import { withClusterMark } from './cluster-mark.ts'
 import { transportEncryption, type Encryption } from './encryption.ts'
-import type { FrameNotes } from './frames.ts'
+import type { FrameSendOptions } from './frames.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 import { IncomingLink } from './incoming-link.ts'
 import { PeerLinks } from './peer.ts'
 import type { EntryQueue } from './send-queue.ts'
-import { checkConfig } from './transport-config.ts'
+import { checkTransportConfig } from './transport-config.ts'
 import type { TransportContext } from './transport-context.ts'
 
 /** The connection that a frame uses. `control`: heartbeats, votes, acknowledgements and RPCs. `data`: log entries, live and catch-up. */
@@ -145,7 +145,7 @@ export class Transport {
       encryption: transportEncryption(encryption, secret),
       frameBytesMax,
       handlers,
-      nonce: () => marked(env.random.bytes(NONCE_BYTES), options.clusterId?.()),
+      nonce: () => withClusterMark(env.random.bytes(NONCE_BYTES), options.clusterId?.()),
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       counters: this.#counters,
       clients: this.#clients,
@@ -157,10 +157,10 @@ export class Transport {
 
   /** Resolves once the port is listening. Fails with TransportConfigError for invalid settings, or NetError if the port is in use. */
   static async open(options: TransportOptions): Promise<Transport> {
-    checkConfig(options)
+    checkTransportConfig(options)
     const transport = new Transport(options)
     transport.#listener = await transport.#listen(options.listen)
-    transport.#watch()
+    transport.#scheduleTick()
     // In the next turn, so that the caller has the transport before its handlers are called.
     options.env.timers.soon(() => {
       if (transport.#closed) return
@@ -230,7 +230,7 @@ export class Transport {
    * together with the other frames of this event loop turn. Returns false if the peer is down or the lane is above its high mark;
    * `onPeerUp` or `onDrain` then signals when to retry.
    */
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     const bytes = frame.reduce((sum, chunk) => sum + chunk.byteLength, 0)
     assert(bytes > 0 && bytes <= this.#context.frameBytesMax, () => `a frame of ${bytes} bytes`)
     return !this.#closed && this.#peers.get(to)?.send(lane, frame, notes) === true
@@ -274,7 +274,7 @@ export class Transport {
     this.#closed = true
     this.#tick?.cancel()
     for (const peer of this.#peers.values()) peer.finish()
-    for (const link of this.#incoming) if (!link.isStanding) link.destroy()
+    for (const link of this.#incoming) if (!link.isEstablished) link.destroy()
     await this.#listener?.close()
     if (this.#connections.size > 0) await this.#emptied()
     for (const link of this.#incoming) link.destroy()
@@ -291,9 +291,9 @@ export class Transport {
     })
   }
 
-  #watch(): void {
+  #scheduleTick(): void {
     this.#tick = this.#context.env.timers.after(TICK_MS, () => {
-      this.#watch()
+      this.#scheduleTick()
       for (const peer of this.#peers.values()) peer.tick()
     })
   }
@@ -319,7 +319,7 @@ export class Transport {
   #hasRoom(): boolean {
     if (this.#incoming.size < this.#peers.size * LANES * 4 + 16) return true
     for (const link of this.#incoming) {
-      if (link.isStanding) continue
+      if (link.isEstablished) continue
       this.#counters.connectionsDropped += 1
       link.destroy()
       this.#incoming.delete(link)

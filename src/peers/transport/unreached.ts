@@ -14,14 +14,14 @@ const FAULTS = {
 } as const
 
 /** Why a node could not be reached. `network` covers all other connection failures. */
-export type ReachFault = (typeof FAULTS)[keyof typeof FAULTS] | 'network'
+export type ConnectFault = (typeof FAULTS)[keyof typeof FAULTS] | 'network'
 
-export function reachFaultOf(code: string): ReachFault {
+export function connectFaultOf(code: string): ConnectFault {
   return Object.hasOwn(FAULTS, code) ? FAULTS[code as keyof typeof FAULTS] : 'network'
 }
 
 /** Returns a human-readable description of the fault. `reason` is the connection's error message. */
-export function unreachedText(fault: string, address: NetAddress, reason: string): string {
+export function describeConnectFault(fault: string, address: NetAddress, reason: string): string {
   switch (fault) {
     case 'unknown-name':
       return `the host name ${address.host} does not resolve`

@@ -45,7 +45,7 @@ export const TOPIC_LINK_FIELDS = [
   field('createdAtMs', int64, { tag: 0, default: -1 }),
 ] as const
 
-/** The wire form of a list of `ReportedProblem`. */
+/** The wire form of a list of `LinkProblemSummary`. */
 const PROBLEMS = field(
   'problems',
   array(

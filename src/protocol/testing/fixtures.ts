@@ -3,14 +3,17 @@
 import type { MessageFormat } from '../message.ts'
 import { fromKafkaJson } from './kafka-json.ts'
 
-export interface Vector {
+export interface GoldenVector {
   readonly version: number
   readonly bytes: Uint8Array
   readonly value: unknown
 }
 
 /** Reads a message's golden vectors from `fixtures/<message>.json`, using `readFile`. */
-export function readFixtures(message: MessageFormat<unknown, unknown>, readFile: (path: string) => string): Vector[] {
+export function readFixtures(
+  message: MessageFormat<unknown, unknown>,
+  readFile: (path: string) => string,
+): GoldenVector[] {
   const text = readFile(`${import.meta.dirname}/../fixtures/${message.name}.json`)
   const rows = JSON.parse(text) as [version: number, base64: string, json: unknown][]
   return rows.map(([version, base64, json]) => {

@@ -1,13 +1,13 @@
 // Generates random values of a message version from its schema. Every field of that version gets a legal value, biased towards edge
 // cases. The other fields keep their defaults, so that the value survives a round trip.
 
-import { defaultOf, sameValue } from '../defaults.ts'
+import { fieldDefaultOf, sameValue } from '../defaults.ts'
 import type { MessageFormat } from '../message.ts'
 import { INT64_MAX } from '../reader.ts'
 import type { Field, ScalarKind, StructNode, TypeNode } from '../schema.ts'
-import { below, pick, type Random } from './random.ts'
+import { randomIntBelow, pick, type Random } from './random.ts'
 
-export interface Size {
+export interface GeneratedSizeLimits {
   readonly arrayMin: number
   /** The maximum length of top-level arrays. Nested arrays are shorter. */
   readonly arrayMax: number
@@ -19,11 +19,11 @@ export interface Size {
 
 export type Values = Record<string, unknown>
 
-export function generate<Value, Input>(
+export function generateRandomMessage<Value, Input>(
   message: MessageFormat<Value, Input>,
   version: number,
   random: Random,
-  size: Size,
+  size: GeneratedSizeLimits,
 ): Input & Value {
   // Built from the schema that both types were inferred from.
   return generateStruct(message.node, version, random, size) as Input & Value
@@ -43,34 +43,34 @@ export function mayBeNull(field: Field, version: number): boolean {
   return field.type.kind === 'nullable' && version >= nullableSince && version <= nullableUntil
 }
 
-function generateStruct(node: StructNode, version: number, random: Random, size: Size): Values {
+function generateStruct(node: StructNode, version: number, random: Random, size: GeneratedSizeLimits): Values {
   const value: Values = {}
   for (const field of node.fields) value[field.name] = generateField(field, version, random, size)
   return value
 }
 
-function generateField(field: Field, version: number, random: Random, size: Size): unknown {
+function generateField(field: Field, version: number, random: Random, size: GeneratedSizeLimits): unknown {
   const isOwn = (field.options.tag ?? 0) >= OWN_TAGS_FROM
-  if (isOwn || !hasField(field, version)) return defaultOf(field)
+  if (isOwn || !hasField(field, version)) return fieldDefaultOf(field)
   const optional = field.options.tag !== undefined || field.options.default !== undefined
   if (optional && random() < 0.3) {
-    const value = defaultOf(field)
+    const value = fieldDefaultOf(field)
     if (value !== null || mayBeNull(field, version)) return value
   }
   if (mayBeNull(field, version) && random() < 0.2) return null
   const value = generateType(field.type, version, random, size)
-  const isEmpty = sameValue(value, defaultOf({ type: field.type, options: {} }))
+  const isEmpty = sameValue(value, fieldDefaultOf({ type: field.type, options: {} }))
   return field.options.writesNull === true && isEmpty ? null : value
 }
 
-function generateType(node: TypeNode, version: number, random: Random, size: Size): unknown {
+function generateType(node: TypeNode, version: number, random: Random, size: GeneratedSizeLimits): unknown {
   switch (node.kind) {
     case 'nullable':
       return generateType(node.inner, version, random, size)
     case 'array': {
       const inner = { ...size, arrayMax: Math.max(1, Math.floor(size.arrayMax / 2)) }
       const { arrayMin, arrayMax } = size
-      const length = arrayMin + below(random, arrayMax - arrayMin + 1)
+      const length = arrayMin + randomIntBelow(random, arrayMax - arrayMin + 1)
       return Array.from({ length }, () => generateType(node.element, version, random, inner))
     }
     case 'struct':
@@ -90,7 +90,7 @@ const integer =
   (random: Random): number => {
     const kind = random()
     if (kind < 0.25) return pick(random, [min, max, 0, Math.max(min, -1), 1])
-    if (kind < 0.6) return Math.max(min, below(random, 100))
+    if (kind < 0.6) return Math.max(min, randomIntBelow(random, 100))
     return Math.min(max, min + Math.floor(random() * (max - min + 1)))
   }
 
@@ -111,7 +111,7 @@ const SCALARS: { readonly [Kind in Scalar]: (random: Random) => unknown } = {
   uint32: integer(0, 0xffffffff),
   // Avoid integers below 1e21: JSON writes them without a decimal point, and Kafka's converters do not accept that as a float.
   float64: (random) => pick(random, [2 ** -1074, -1.5, random() * 1e9, 1e300, -0.1]),
-  uuid: (random) => Buffer.from(Array.from({ length: 16 }, () => below(random, 256))).toString('base64url'),
+  uuid: (random) => Buffer.from(Array.from({ length: 16 }, () => randomIntBelow(random, 256))).toString('base64url'),
 }
 
 const ALPHABETS = [
@@ -121,20 +121,20 @@ const ALPHABETS = [
   '🐱𝄞é',
 ] as const
 
-function generateString(random: Random, size: Size): string {
+function generateString(random: Random, size: GeneratedSizeLimits): string {
   const alphabet = [...(random() < 0.6 ? ALPHABETS[0] : pick(random, ALPHABETS))] as [string]
-  const length = below(random, lengthMax(random, size, 400) + 1)
+  const length = randomIntBelow(random, lengthMax(random, size, 400) + 1)
   let text = ''
   for (let i = 0; i < length; i++) text += pick(random, alphabet)
   return text
 }
 
-function generateBytes(random: Random, size: Size): Uint8Array {
-  const bytes = new Uint8Array(below(random, lengthMax(random, size, 3000) + 1))
-  for (let i = 0; i < bytes.length; i++) bytes[i] = below(random, 256)
+function generateBytes(random: Random, size: GeneratedSizeLimits): Uint8Array {
+  const bytes = new Uint8Array(randomIntBelow(random, lengthMax(random, size, 3000) + 1))
+  for (let i = 0; i < bytes.length; i++) bytes[i] = randomIntBelow(random, 256)
   return bytes
 }
 
-function lengthMax(random: Random, size: Size, long: number): number {
+function lengthMax(random: Random, size: GeneratedSizeLimits, long: number): number {
   return size.long && random() < 0.05 ? long : size.bytesMax
 }

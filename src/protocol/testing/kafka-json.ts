@@ -1,7 +1,7 @@
 // Converts to and from the JSON of Kafka's generated converters (`*JsonConverter`). It has only the version's fields, with bytes in
 // base64. Kafka writes record batches as their size only.
 
-import { defaultOf } from '../defaults.ts'
+import { fieldDefaultOf } from '../defaults.ts'
 import { INT64_MAX } from '../reader.ts'
 import type { Field, StructNode, TypeNode } from '../schema.ts'
 import { hasField, type Values } from './generate.ts'
@@ -54,7 +54,7 @@ function fieldFromJson(field: Field, json: Values, version: number): unknown {
   const sized = json[`${field.name}SizeInBytes`]
   if (sized !== undefined) return { sizeInBytes: sized }
   const given = json[field.name]
-  return given === undefined ? defaultOf(field) : fromJson(field.type, given, version)
+  return given === undefined ? fieldDefaultOf(field) : fromJson(field.type, given, version)
 }
 
 function fromJson(node: TypeNode, json: unknown, version: number): unknown {

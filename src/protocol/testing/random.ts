@@ -3,7 +3,7 @@
 export type Random = () => number
 
 /** Returns a deterministic generator of uniform numbers in [0, 1) (mulberry32). */
-export function seeded(seed: number): Random {
+export function mulberry32(seed: number): Random {
   let state = seed >>> 0
   return () => {
     state = (state + 0x6d2b79f5) >>> 0
@@ -15,10 +15,10 @@ export function seeded(seed: number): Random {
 }
 
 /** An integer in [0, bound). */
-export function below(random: Random, bound: number): number {
+export function randomIntBelow(random: Random, bound: number): number {
   return Math.floor(random() * bound)
 }
 
 export function pick<T>(random: Random, choices: readonly [T, ...T[]]): T {
-  return choices[below(random, choices.length)] ?? choices[0]
+  return choices[randomIntBelow(random, choices.length)] ?? choices[0]
 }

@@ -7,7 +7,7 @@ import type { TestNode } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 import { Violation } from './invariants.ts'
 
-export function haveAgreed(cluster: Cluster): boolean {
+export function haveReplicasConverged(cluster: Cluster): boolean {
   const [leader, second] = cluster.leaders()
   if (leader === undefined || second !== undefined) return false
   const { term, end, commit, logStart, established, voters } = leader.raft
@@ -27,7 +27,7 @@ export function haveAgreed(cluster: Cluster): boolean {
 }
 
 /** Checks that every replica has the newest committed batch of each key, and that no deleted key reappears (law R10). */
-export function checkNothingComesBack(cluster: Cluster): void {
+export function checkNoDeletedKeyReappears(cluster: Cluster): void {
   const { nodes, invariants } = cluster
   const newest = new Map<number, TestBatch>()
   for (const batch of invariants.committed.values()) {

@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import { type HardState, NOTHING } from '../durability.ts'
+import { type HardState, EMPTY_LOG_POSITION } from '../durability.ts'
 import type { Effects, RaftEvent } from '../events.ts'
 import type { Message } from '../messages.ts'
 import { Raft, type RaftTiming } from '../raft.ts'
@@ -12,7 +12,7 @@ import { type JournalOp, type TestBatch } from './disk-model.ts'
 import { Invariants } from './invariants.ts'
 import { type Envelope, NetworkModel } from './network-model.ts'
 import { showMessage, showOperation } from './trace.ts'
-import { NO_VOTE, TestNode, TIMING, type Variant } from './test-node.ts'
+import { NO_VOTE, TestNode, TIMING, type PlantedRaftBug } from './test-node.ts'
 import { directoryOf, firstVoters } from './voters.ts'
 
 /** An upper bound on the steps that any test needs until its group is idle. */
@@ -27,7 +27,7 @@ export interface ClusterOptions {
   /** How many more nodes have a replica. Every node outside the configuration is a learner. */
   readonly spares?: number
   readonly random?: () => number
-  readonly variant?: Variant
+  readonly variant?: PlantedRaftBug
   /** Whether to record a trace. */
   readonly traced?: boolean
   readonly timing?: Partial<RaftTiming>
@@ -42,7 +42,7 @@ export class Cluster {
   readonly compacted = new Set<Offset>()
   readonly initialVoters: VoterSet
   readonly #random: () => number
-  readonly #variant: Variant
+  readonly #variant: PlantedRaftBug
   readonly #traced: boolean
   readonly #timing: RaftTiming
   nowMs = 0
@@ -276,7 +276,7 @@ export class Cluster {
   durable(node: TestNode): void {
     const { end, logStart, hardState } = this.#variant.durable?.(node) ?? node.durable
     // As in real storage, no part of the log is durable while an install is pending.
-    const log = node.disk.pending.some(({ kind }) => kind === 'install') ? NOTHING : end
+    const log = node.disk.pending.some(({ kind }) => kind === 'install') ? EMPTY_LOG_POSITION : end
     this.step(node, { kind: 'durable', log, logStart, hardState, nowMs: this.nowMs })
   }
 

@@ -2,7 +2,13 @@
 // changes (law R3), so a crash keeps a prefix of the accepted operations that includes all synced ones.
 
 import { assert } from '../../base/assert.ts'
-import { asLocalStart, asOffset, type LeaderEpoch, type LocalStart, type Offset } from '../../base/brand.ts'
+import {
+  asLocalLogStartOffset,
+  asOffset,
+  type LeaderEpoch,
+  type LocalLogStartOffset,
+  type Offset,
+} from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { HardState } from '../durability.ts'
@@ -27,7 +33,7 @@ export type JournalOp =
 export class StoredReplica {
   hardState: HardState
   logStart: Offset = asOffset(0)
-  localStart: LocalStart = asLocalStart(0)
+  localStart: LocalLogStartOffset = asLocalLogStartOffset(0)
   end: Position = { epoch: NO_EPOCH, offset: asOffset(0) }
   epochs = new EpochTable()
   batches: TestBatch[] = []
@@ -79,7 +85,7 @@ export class StoredReplica {
       case 'install':
         this.epochs = new EpochTable(op.epochs)
         this.logStart = op.logStart
-        this.localStart = asLocalStart(op.begin)
+        this.localStart = asLocalLogStartOffset(op.begin)
         this.end = { epoch: this.epochs.last, offset: op.begin }
         this.batches = []
         this.tombstonesRemovedBelow = op.tombstonesRemovedBelow
@@ -96,7 +102,7 @@ export class StoredReplica {
   }
 
   #beginAt(offset: Offset): void {
-    if (offset > this.localStart) this.localStart = asLocalStart(offset)
+    if (offset > this.localStart) this.localStart = asLocalLogStartOffset(offset)
     this.batches = this.batches.filter(({ nextOffset }) => nextOffset > offset)
   }
 

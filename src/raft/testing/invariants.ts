@@ -5,7 +5,7 @@ import type { LeaderEpoch, NodeId, Offset } from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import { NOTHING } from '../durability.ts'
+import { EMPTY_LOG_POSITION } from '../durability.ts'
 import type { InstallPoint } from '../events.ts'
 import type { Message } from '../messages.ts'
 import type { Raft } from '../raft.ts'
@@ -15,7 +15,7 @@ export class Violation extends Error {
   override readonly name = 'Violation'
 }
 
-export interface Watched {
+export interface ObservedReplica {
   readonly id: NodeId
   readonly accepted: StoredReplica
   readonly durable: StoredReplica
@@ -24,13 +24,13 @@ export interface Watched {
 }
 
 export class Invariants {
-  readonly #voters: () => readonly Watched[]
+  readonly #voters: () => readonly ObservedReplica[]
   /** Election safety: one leader per epoch, and the entry before its epoch start. */
   readonly #leaders = new Map<LeaderEpoch, { readonly node: NodeId; readonly after: Position }>()
   /** Log matching: only an epoch's leader decides which batch is at each offset of that epoch. */
   readonly #batches = new Map<string, string>()
   /** The highest commit position of any leader. The next fields describe the committed log. */
-  #commit: Position = NOTHING
+  #commit: Position = EMPTY_LOG_POSITION
   #committedEpochs = new EpochTable()
   #committedEnd: Offset = 0 as Offset
   readonly #committed = new Map<Offset, TestBatch>()
@@ -49,7 +49,7 @@ export class Invariants {
   /** The number of completed changes of voters. */
   voterChanges = 0
 
-  constructor(voters: () => readonly Watched[], initialVoters: VoterSet) {
+  constructor(voters: () => readonly ObservedReplica[], initialVoters: VoterSet) {
     this.#voters = voters
     this.#configurations.set(NO_EPOCH, initialVoters)
   }
@@ -58,7 +58,7 @@ export class Invariants {
    * Checks laws R7 and R10 for a newly elected leader. Its log start offset is read from the core, because storage does not have it
    * yet.
    */
-  epochBegun({ id }: Watched, { term, voters, logStart }: Raft<TestBatch>): void {
+  epochBegun({ id }: ObservedReplica, { term, voters, logStart }: Raft<TestBatch>): void {
     check(voters.has(id), () => `${id} begins epoch ${term} with the voters ${voters.toString()}`)
     this.#configurations.set(term, voters)
     const { offset, epoch } = this.#deletionAnswered
@@ -70,7 +70,7 @@ export class Invariants {
   }
 
   /** Counts the quorum independently, so that a bug in `VoterSet` cannot mask itself. */
-  #isQuorum(holders: readonly Watched[], epoch: LeaderEpoch): boolean {
+  #isQuorum(holders: readonly ObservedReplica[], epoch: LeaderEpoch): boolean {
     const { sets } = this.#configurations.get(epoch)!
     return sets.every((set) => holders.filter(({ id }) => set.includes(id)).length > set.length / 2)
   }
@@ -96,7 +96,7 @@ export class Invariants {
     )
   }
 
-  leaderElected(node: Watched, epoch: LeaderEpoch, after: Position): void {
+  leaderElected(node: ObservedReplica, epoch: LeaderEpoch, after: Position): void {
     const other = this.#leaders.get(epoch)
     check(other === undefined, () => `${other!.node} and ${node.id} lead epoch ${epoch}`)
     this.#leaders.set(epoch, { node: node.id, after })
@@ -106,8 +106,11 @@ export class Invariants {
   }
 
   /** Leader completeness (thesis 3.6.3): what is committed is in every later leader's log. */
-  #complete(node: Watched): void {
-    check(holdsSince(node.accepted, this.#commit), () => `${node.id} leads without the committed ${show(this.#commit)}`)
+  #complete(node: ObservedReplica): void {
+    check(
+      holdsOrDeleted(node.accepted, this.#commit),
+      () => `${node.id} leads without the committed ${showLogPosition(this.#commit)}`,
+    )
   }
 
   ownAppend(batch: TestBatch): void {
@@ -115,13 +118,14 @@ export class Invariants {
   }
 
   /** Checks an operation before the replica's storage accepts it. */
-  operation({ id, accepted }: Watched, op: JournalOp): void {
+  operation({ id, accepted }: ObservedReplica, op: JournalOp): void {
     switch (op.kind) {
       case 'start-epoch': {
         const leader = this.#leaders.get(op.epoch)
         check(
           leader !== undefined && comparePositions(leader.after, accepted.end) === 0,
-          () => `${id} puts M${op.epoch} after ${show(accepted.end)}, its leader after ${show(leader?.after)}`,
+          () =>
+            `${id} puts M${op.epoch} after ${showLogPosition(accepted.end)}, its leader after ${showLogPosition(leader?.after)}`,
         )
         return
       }
@@ -133,8 +137,8 @@ export class Invariants {
         return
       case 'truncate':
         check(
-          !holdsSince(accepted, this.#commit) || comparePositions(op.to, this.#commit) >= 0,
-          () => `${id} truncates to ${show(op.to)}, below the committed ${show(this.#commit)}`,
+          !holdsOrDeleted(accepted, this.#commit) || comparePositions(op.to, this.#commit) >= 0,
+          () => `${id} truncates to ${showLogPosition(op.to)}, below the committed ${showLogPosition(this.#commit)}`,
         )
         return
       case 'advance-log-start':
@@ -152,7 +156,7 @@ export class Invariants {
         this.#checkLogStart(id, op.logStart)
         // If the install starts above everything committed, it discards nothing that a commit relies on.
         if (isBelow(this.#commit, op)) this.#commits.delete(id)
-        else this.#begunAnew(id, accepted)
+        else this.#checkLogReset(id, accepted)
         return
       case 'hard-state':
         return
@@ -160,23 +164,27 @@ export class Invariants {
   }
 
   /** Checks that no commit depends on a replica that resets its log (law R10). A suspect counts towards no commit (law R5). */
-  #begunAnew(id: NodeId, accepted: StoredReplica): void {
+  #checkLogReset(id: NodeId, accepted: StoredReplica): void {
     const commit = this.#commit
     check(
-      accepted.hardState.suspect || comparePositions(commit, NOTHING) === 0 || !holdsSince(accepted, commit),
-      () => `${id} begins anew, though it holds the committed ${show(commit)}`,
+      accepted.hardState.suspect ||
+        comparePositions(commit, EMPTY_LOG_POSITION) === 0 ||
+        !holdsOrDeleted(accepted, commit),
+      () => `${id} begins anew, though it holds the committed ${showLogPosition(commit)}`,
     )
     const voters = this.#voters()
-    const holders = voters.filter((voter) => voter.damaged || (voter.id !== id && holdsSince(voter.durable, commit)))
+    const holders = voters.filter(
+      (voter) => voter.damaged || (voter.id !== id && holdsOrDeleted(voter.durable, commit)),
+    )
     check(
-      comparePositions(commit, NOTHING) === 0 || this.#isQuorum(holders, commit.epoch),
-      () => `${id} begins anew, and ${show(commit)} is on ${holders.length} alone`,
+      comparePositions(commit, EMPTY_LOG_POSITION) === 0 || this.#isQuorum(holders, commit.epoch),
+      () => `${id} begins anew, and ${showLogPosition(commit)} is on ${holders.length} alone`,
     )
     this.#commits.delete(id)
   }
 
   /** Checks a message as it is sent (law R2). */
-  sent({ id, durable, accepted }: Watched, to: NodeId, message: Message<TestBatch>): void {
+  sent({ id, durable, accepted }: ObservedReplica, to: NodeId, message: Message<TestBatch>): void {
     const { hardState } = durable
     const voted = (candidate: NodeId): boolean => hardState.term === message.term && hardState.votedFor === candidate
     switch (message.kind) {
@@ -192,7 +200,10 @@ export class Invariants {
         if (starts.length + batches.length === 0) return
         const epoch = starts.at(-1)?.epoch ?? prev.epoch
         const end = { epoch, offset: batches.at(-1)?.nextOffset ?? prev.offset }
-        check(comparePositions(end, commit) <= 0, () => `${id} sends the learner ${to} the uncommitted ${show(end)}`)
+        check(
+          comparePositions(end, commit) <= 0,
+          () => `${id} sends the learner ${to} the uncommitted ${showLogPosition(end)}`,
+        )
         return
       }
       case 'ack':
@@ -202,8 +213,8 @@ export class Invariants {
           () => `${id} acknowledges in ${message.term}, out of ${accepted.hardState.term}`,
         )
         check(
-          comparePositions(message.durable, NOTHING) === 0 || holdsSince(durable, message.durable),
-          () => `${id} acknowledges ${show(message.durable)}, which is not durable`,
+          comparePositions(message.durable, EMPTY_LOG_POSITION) === 0 || holdsOrDeleted(durable, message.durable),
+          () => `${id} acknowledges ${showLogPosition(message.durable)}, which is not durable`,
         )
         check(
           comparePositions(message.durable, message.accepted) <= 0,
@@ -216,25 +227,25 @@ export class Invariants {
   }
 
   /** Checks a replica's new commit position. */
-  commitKnown(node: Watched, commit: Position, asLeader: boolean): void {
+  commitKnown(node: ObservedReplica, commit: Position, asLeader: boolean): void {
     const { id } = node
-    const known = this.#commits.get(id) ?? NOTHING
+    const known = this.#commits.get(id) ?? EMPTY_LOG_POSITION
     check(comparePositions(commit, known) > 0, () => `the commit of ${id} moves back`)
     this.#commits.set(id, commit)
     this.commitCounted(node, commit, asLeader)
   }
 
-  commitCounted(node: Watched, commit: Position, asLeader: boolean): void {
+  commitCounted(node: ObservedReplica, commit: Position, asLeader: boolean): void {
     const { id } = node
-    check(holdsSince(node.accepted, commit), () => `${id} commits ${show(commit)}, which it lacks`)
+    check(holdsOrDeleted(node.accepted, commit), () => `${id} commits ${showLogPosition(commit)}, which it lacks`)
     if (asLeader && comparePositions(commit, this.#commit) > 0) this.#decide(node, commit)
     check(
       comparePositions(commit, this.#beforeLoss?.commit ?? this.#commit) <= 0,
-      () => `${id} commits ${show(commit)}, above ${show(this.#commit)}, which its leader did`,
+      () => `${id} commits ${showLogPosition(commit)}, above ${showLogPosition(this.#commit)}, which its leader did`,
     )
     check(
       commit.epoch === NO_EPOCH || this.#decidedHolds(commit),
-      () => `${id} commits ${show(commit)}, which is not on the committed log`,
+      () => `${id} commits ${showLogPosition(commit)}, which is not on the committed log`,
     )
   }
 
@@ -247,13 +258,13 @@ export class Invariants {
     return epochs.holds(position, end)
   }
 
-  #decide(node: Watched, commit: Position): void {
+  #decide(node: ObservedReplica, commit: Position): void {
     this.#complete(node)
     const voters = this.#voters()
-    const durable = voters.filter((voter) => voter.damaged || holdsSince(voter.durable, commit))
+    const durable = voters.filter((voter) => voter.damaged || holdsOrDeleted(voter.durable, commit))
     check(
       this.#isQuorum(durable, commit.epoch),
-      () => `${node.id} commits ${show(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
+      () => `${node.id} commits ${showLogPosition(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
     )
     const isJoint = ({ epoch }: Position): boolean => this.#configurations.get(epoch)!.isJoint
     if (isJoint(this.#commit) && !isJoint(commit)) this.voterChanges++
@@ -278,7 +289,7 @@ export class Invariants {
    * leader needs all their votes. Until one is elected, other replicas may replace them and bring back entries that were counted as
    * lost.
    */
-  lossAccepted(voting: readonly Watched[]): void {
+  lossAccepted(voting: readonly ObservedReplica[]): void {
     this.#deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
     this.#beforeLoss ??= {
       commit: this.#commit,
@@ -288,7 +299,7 @@ export class Invariants {
     const { commit, epochs, batches } = this.#beforeLoss
     const [longest] = voting.map(({ accepted }) => accepted).toSorted((a, b) => comparePositions(b.end, a.end))
     if (longest === undefined) return
-    const left = holdsSince(longest, commit) ? commit : heldOf(longest, epochs, commit)
+    const left = holdsOrDeleted(longest, commit) ? commit : heldOf(longest, epochs, commit)
     this.#commit = left
     this.#committedEnd = left.offset
     this.#committedEpochs = new EpochTable(epochs.entries)
@@ -316,7 +327,7 @@ function heldOf({ epochs, end }: StoredReplica, committed: EpochTable, commit: P
     const ownEnd = epochs.entries[at + 1]?.start ?? end.offset
     return { epoch, offset: committedEnd < ownEnd ? committedEnd : ownEnd }
   }
-  return NOTHING
+  return EMPTY_LOG_POSITION
 }
 
 function isBelow(position: Position, { begin, epochs }: InstallPoint): boolean {
@@ -325,8 +336,8 @@ function isBelow(position: Position, { begin, epochs }: InstallPoint): boolean {
 }
 
 /** Whether the log holds the position, or held it before its log start offset moved past it. */
-export function holdsSince(log: StoredReplica, position: Position): boolean {
-  if (comparePositions(position, NOTHING) === 0) return true
+export function holdsOrDeleted(log: StoredReplica, position: Position): boolean {
+  if (comparePositions(position, EMPTY_LOG_POSITION) === 0) return true
   if (position.offset <= log.logStart) {
     const [first] = log.epochs.entries
     if (first !== undefined && position.epoch <= first.epoch) return true
@@ -334,7 +345,7 @@ export function holdsSince(log: StoredReplica, position: Position): boolean {
   return log.holds(position)
 }
 
-export function show(position: Position | undefined): string {
+export function showLogPosition(position: Position | undefined): string {
   return position === undefined ? 'nowhere' : `(${position.epoch}, ${position.offset})`
 }
 

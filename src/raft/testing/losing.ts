@@ -2,14 +2,14 @@
 // once, and the chosen ones are cleared in later steps, unless they have been queried again or have restarted.
 
 import type { LeaderEpoch } from '../../base/brand.ts'
-import { eraOf } from '../../base/era.ts'
-import { eventsOfLoss, judgeLoss, lossStateOf, type StoredShape } from '../accepted-loss.ts'
+import { epochEraOf } from '../../base/era.ts'
+import { acceptLossEvents, decideDataLoss, lossStateOf, type StoredLogState } from '../accepted-loss.ts'
 import type { RaftEvent } from '../events.ts'
 import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 
-export class Losing {
+export class RandomLossAcceptance {
   readonly #cluster: Cluster
   readonly #random: () => number
   /** The replicas still to be cleared, each with the boot id of the process that was queried. */
@@ -25,7 +25,7 @@ export class Losing {
 
   /** Whether another node remembers the current era. If none did, no history would be left to check against. */
   canSpare(node: TestNode): boolean {
-    return this.#cluster.nodes.some((other) => other !== node && eraOf(other.durable.hardState.term) === this.era)
+    return this.#cluster.nodes.some((other) => other !== node && epochEraOf(other.durable.hardState.term) === this.era)
   }
 
   /** Takes one step of accepting loss. Returns false if there was nothing to do. */
@@ -36,13 +36,13 @@ export class Losing {
     if (node.core === undefined || node.boot !== boot) return false
     const { nowMs } = this.#cluster
     const term = this.#term
-    const events = eventsOfLoss(node.core, shapeOf(node), { term, nowMs })
+    const events = acceptLossEvents(node.core, shapeOf(node), { term, nowMs })
     if (events.length === 0) return false
     this.#cluster.note(`${node.id}: what it forgot is accepted as lost`)
     // More data may have been lost since the replicas were queried.
     this.#accepted([node, ...this.#clear.map((one) => one.node)])
     for (const event of events) this.#cluster.step(node, event as RaftEvent<TestBatch>)
-    this.era = eraOf(term)
+    this.era = epochEraOf(term)
     return true
   }
 
@@ -52,7 +52,7 @@ export class Losing {
       const state = node.core && lossStateOf(node.core, shapeOf(node))
       return [node.id, state] as const
     })
-    const verdict = judgeLoss(new Map(states))
+    const verdict = decideDataLoss(new Map(states))
     if (verdict.kind !== 'lost') return false
     const chosen = nodes.filter(({ id }) => verdict.clear.includes(id))
     this.#clear = chosen.map((node) => ({ node, boot: node.boot }))
@@ -67,7 +67,7 @@ export class Losing {
   }
 }
 
-const shapeOf = ({ accepted, durable }: TestNode): StoredShape => ({
+const shapeOf = ({ accepted, durable }: TestNode): StoredLogState => ({
   durable: durable.end,
   tombstonesRemovedBelow: accepted.tombstonesRemovedBelow,
 })

@@ -3,11 +3,11 @@
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import { mayDeleteReplica, tombstoneOf } from '../removal.ts'
+import { mayDeleteReplica, replicaTombstoneOf } from '../removal.ts'
 import type { Cluster } from './cluster.ts'
 import { votersOf } from './voters.ts'
 
-export class Reconfiguring {
+export class RandomVoterChanges {
   /** If true, voter sets always have three members, so that a suspect can heal. If false, they have any size and no replica is damaged. */
   readonly allowsDamage: boolean
   readonly #cluster: Cluster
@@ -41,7 +41,7 @@ export class Reconfiguring {
       this.#cluster.nodes.filter(({ id, accepted }) => !voters.has(id) && mayDeleteReplica(accepted.end, epoch)),
     )
     if (node === undefined) return undefined
-    const tombstone = tombstoneOf({ self: node.id, epoch, hardState: node.accepted.hardState })
+    const tombstone = replicaTombstoneOf({ self: node.id, epoch, hardState: node.accepted.hardState })
     this.#cluster.deleteReplica(node.id, tombstone)
     return node.id
   }

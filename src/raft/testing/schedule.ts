@@ -2,12 +2,12 @@
 // safety phase anything may happen. In the liveness phase all faults are healed and the group must converge.
 
 import { asOffset } from '../../base/brand.ts'
-import { checkNothingComesBack, checkNothingLost, describeNode, haveAgreed } from './agreement.ts'
+import { checkNoDeletedKeyReappears, checkNothingLost, describeNode, haveReplicasConverged } from './agreement.ts'
 import { Cluster } from './cluster.ts'
-import type { TestNode, Variant } from './test-node.ts'
+import type { TestNode, PlantedRaftBug } from './test-node.ts'
 import { Violation } from './invariants.ts'
-import { Losing } from './losing.ts'
-import { Reconfiguring } from './reconfiguring.ts'
+import { RandomLossAcceptance } from './losing.ts'
+import { RandomVoterChanges } from './reconfiguring.ts'
 
 /** Mulberry32: small, and good enough to spread schedules. Uniform in [0, 1). */
 export function randomOf(seed: number): () => number {
@@ -23,7 +23,7 @@ export function randomOf(seed: number): () => number {
 export interface ScheduleOptions {
   readonly seed: number
   readonly steps: number
-  readonly variant?: Variant
+  readonly variant?: PlantedRaftBug
   readonly traced?: boolean
   /** Any number of replicas may be damaged, and loss is accepted if too many are (decision 0023). */
   readonly losses?: boolean
@@ -70,7 +70,7 @@ const ACTIONS = [
 export type ActionName = (typeof ACTIONS)[number][0]
 
 /** Multipliers for the weights of selected actions. */
-export type Focus = { readonly [K in ActionName]?: number }
+export type ActionWeightFactors = { readonly [K in ActionName]?: number }
 
 /** Performs one step. Returns false if there was nothing to do. */
 type Action = () => boolean
@@ -80,8 +80,8 @@ const ACCEPTED_MAX = 100
 
 class Schedule {
   readonly cluster: Cluster
-  readonly #losses: Losing | undefined
-  readonly #changes: Reconfiguring | undefined
+  readonly #losses: RandomLossAcceptance | undefined
+  readonly #changes: RandomVoterChanges | undefined
   readonly #random: () => number
   readonly #actions: { readonly weight: number; readonly act: Action }[]
   readonly #total: number
@@ -101,8 +101,8 @@ class Schedule {
       traced,
       ...(variant === undefined ? {} : { variant }),
     })
-    this.#losses = losses ? new Losing(this.cluster, this.#random) : undefined
-    this.#changes = changes ? new Reconfiguring(this.cluster, this.#random) : undefined
+    this.#losses = losses ? new RandomLossAcceptance(this.cluster, this.#random) : undefined
+    this.#changes = changes ? new RandomVoterChanges(this.cluster, this.#random) : undefined
     this.#actions = this.#chosenActions(variant?.focus ?? {})
     this.#total = this.#actions.reduce((sum, { weight }) => sum + weight, 0)
     if (this.#chance(0.8)) this.cluster.connectAll()
@@ -149,7 +149,7 @@ class Schedule {
   }
 
   /** Enables each fault independently at random, and randomizes the rate of every action. */
-  #chosenActions(focus: Focus): { weight: number; act: Action }[] {
+  #chosenActions(focus: ActionWeightFactors): { weight: number; act: Action }[] {
     const acts = this.#acts()
     const left = this.#releases ? 'compact' : 'release'
     const actions = ACTIONS.filter(
@@ -411,10 +411,10 @@ class Schedule {
       cluster.settle()
       cluster.heartbeats()
       cluster.settle()
-      if (haveAgreed(cluster)) {
+      if (haveReplicasConverged(cluster)) {
         checkNothingLost(cluster)
         // Skip this check after accepted loss, because the records that superseded a compacted log's survivors may be lost.
-        if ((this.#losses?.era ?? 0) === 0) checkNothingComesBack(cluster)
+        if ((this.#losses?.era ?? 0) === 0) checkNoDeletedKeyReappears(cluster)
         return
       }
       for (let i = 0; i < ACCEPTED_MAX && this.#losses?.accept() === true; i++);

@@ -14,7 +14,7 @@ export function lead(cluster: Cluster, id: number, except: readonly number[] = [
 }
 
 /** Elects the node, then drops its messages so that no other node learns of it. */
-export function leadUnheard(cluster: Cluster, id: number): void {
+export function electUnannounced(cluster: Cluster, id: number): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)
     for (let i = 0; i < 100 && cluster.core(id).role !== 'leader'; i++) {
@@ -30,7 +30,7 @@ export function leadUnheard(cluster: Cluster, id: number): void {
 }
 
 /** Makes node 1 the leader of epoch 1, with the epoch start committed on all nodes. */
-export function ledByFirst(cluster: Cluster): Cluster {
+export function electFirstNode(cluster: Cluster): Cluster {
   cluster.connectAll()
   cluster.elect(1)
   cluster.settle()
@@ -38,7 +38,7 @@ export function ledByFirst(cluster: Cluster): Cluster {
 }
 
 /** Crashes a node and notifies the others immediately. */
-export function crashSeen(cluster: Cluster, id: number): void {
+export function crashAndNotifyPeers(cluster: Cluster, id: number): void {
   cluster.crash(id)
   for (const node of cluster.nodes) if (node.id !== id) cluster.tell(node.id, id)
 }
@@ -69,16 +69,16 @@ export function voterRestarts(cluster: Cluster): void {
 
 /** Thesis figure 3.7: an entry of an old epoch is not committed merely because a majority holds it. */
 export function figure37(cluster: Cluster): void {
-  ledByFirst(cluster)
+  electFirstNode(cluster)
   for (const away of [3, 4, 5]) for (const id of [1, 2]) cluster.cut(id, away)
   cluster.append(1)
   cluster.settle()
-  crashSeen(cluster, 1)
-  leadUnheard(cluster, 5)
-  crashSeen(cluster, 5)
+  crashAndNotifyPeers(cluster, 1)
+  electUnannounced(cluster, 5)
+  crashAndNotifyPeers(cluster, 5)
   cluster.start(1)
   for (const id of [2, 3, 4]) cluster.connect(1, id)
-  leadUnheard(cluster, 1)
+  electUnannounced(cluster, 1)
   // The entry of epoch 1 reaches node 3, the start of epoch 3 does not.
   cluster.sync(1)
   for (let turns = 0; turns < 4; turns++) {
@@ -92,7 +92,7 @@ export function figure37(cluster: Cluster): void {
     cluster.sync(3)
     deliverAll(cluster, { to: 1 })
   }
-  crashSeen(cluster, 1)
+  crashAndNotifyPeers(cluster, 1)
   cluster.isolate(2)
   cluster.network.inFlight = []
   cluster.start(5)
@@ -102,7 +102,7 @@ export function figure37(cluster: Cluster): void {
 
 /** Law R2: a late acknowledgement, combined with a vote that compares only the durable log end. */
 export function acknowledgedLate(cluster: Cluster): void {
-  ledByFirst(cluster)
+  electFirstNode(cluster)
   cluster.cut(1, 3)
   cluster.append(1)
   cluster.sync(1)
@@ -128,7 +128,7 @@ export function acknowledgedLate(cluster: Cluster): void {
 
 /** Law R5: node 4 forgets its vote in epoch 2, and is healed while that candidate is still collecting votes. */
 export function forgottenVote(cluster: Cluster): void {
-  ledByFirst(cluster)
+  electFirstNode(cluster)
   const { nowMs } = cluster
   cluster.step(cluster.node(1), { kind: 'transfer', to: cluster.node(5).id, nowMs })
   deliverAll(cluster, { to: 5, kind: 'timeout-now' })
@@ -155,7 +155,7 @@ export function forgottenVote(cluster: Cluster): void {
  * flight.
  */
 export function forgottenCandidacy(cluster: Cluster): void {
-  ledByFirst(cluster)
+  electFirstNode(cluster)
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode]
   const campaign = (): void => {
     const message = { kind: 'timeout-now', term: first.raft.term } as const
@@ -170,7 +170,7 @@ export function forgottenCandidacy(cluster: Cluster): void {
   campaign()
   const [old] = cluster.inFlight({ from: 2, kind: 'vote' })
   cluster.network.inFlight = []
-  crashSeen(cluster, 2)
+  crashAndNotifyPeers(cluster, 2)
   cluster.damage(2)
   cluster.start(2)
   cluster.connect(1, 2)

@@ -1,11 +1,11 @@
 // A harness that drives one replica event by event, for faults that tests of whole groups rarely show because the other replicas mask them.
 
 import assert from 'node:assert/strict'
-import { asLeaderEpoch, asLocalStart, asNodeId, asOffset } from '../../base/brand.ts'
+import { asLeaderEpoch, asLocalLogStartOffset, asNodeId, asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { HardState } from '../durability.ts'
-import type { Effects, LocalBytes, RaftEvent, SendPlan } from '../events.ts'
+import type { Effects, LocalLogBounds, RaftEvent, SendPlan } from '../events.ts'
 import type { AppendAck, AppendRequest, BatchRef, InstallRequest, Message } from '../messages.ts'
 import { Raft } from '../raft.ts'
 import { TIMING } from './test-node.ts'
@@ -38,16 +38,16 @@ interface SingleOptions {
  * A single replica under test, node 1 by default. Epoch 1 starts at offset 0. New state becomes durable only when the test calls
  * `sync`.
  */
-export class Single {
+export class SingleReplicaHarness {
   readonly raft: Raft
   readonly candidacy = CANDIDACY
   hardState: HardState
   /** The bounds of the local log. A test may change them at any time. */
-  local: LocalBytes
+  local: LocalLogBounds
 
   constructor(options: SingleOptions = {}) {
     const { voters = 3, end = 6, logStart = 0, suspect = false, self = 1, up = true } = options
-    const localStart = asLocalStart(options.localStart ?? logStart)
+    const localStart = asLocalLogStartOffset(options.localStart ?? logStart)
     this.local = { localStart, tombstonesRemovedBelow: asOffset(0) }
     this.hardState = { term: term(1), votedFor: undefined, suspect }
     const epochs = new EpochTable([{ epoch: term(1), start: asOffset(0) }])
@@ -135,7 +135,7 @@ export const batch = (baseOffset: number, nextOffset: number): BatchRef => ({
   nextOffset: asOffset(nextOffset),
 })
 
-export const kinds = ({ send }: Effects<BatchRef>): string[] =>
+export const sentMessageKinds = ({ send }: Effects<BatchRef>): string[] =>
   send.map(({ to, message }) => `${message.kind} to ${to}`)
 
 export const APPEND: AppendRequest<BatchRef> = {
@@ -150,7 +150,7 @@ export const APPEND: AppendRequest<BatchRef> = {
   round: 0,
 }
 
-/** An install at a position that the default `Single` already holds. */
+/** An install at a position that the default `SingleReplicaHarness` already holds. */
 export const INSTALL: InstallRequest = {
   kind: 'install',
   term: term(1),

@@ -1,14 +1,14 @@
-// One node in the Raft tests: its core and its disk, plus the hooks through which a `Variant` plants a bug.
+// One node in the Raft tests: its core and its disk, plus the hooks through which a `PlantedRaftBug` plants a bug.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, type LeaderEpoch, type NodeId } from '../../base/brand.ts'
 import type { HardState } from '../durability.ts'
-import type { LocalBytes, RaftEvent } from '../events.ts'
+import type { LocalLogBounds, RaftEvent } from '../events.ts'
 import type { Message } from '../messages.ts'
 import type { Raft, RaftTiming } from '../raft.ts'
 import type { Cluster } from './cluster.ts'
 import { DiskModel, type JournalOp, type StoredReplica, type TestBatch } from './disk-model.ts'
-import type { Focus } from './schedule.ts'
+import type { ActionWeightFactors } from './schedule.ts'
 import type { LastAck } from './variants.ts'
 
 export const TIMING: RaftTiming = {
@@ -24,12 +24,12 @@ export const TIMING: RaftTiming = {
 export const NO_VOTE: HardState = { term: asLeaderEpoch(0), votedFor: undefined, suspect: false }
 
 /** A planted bug: hooks that make a correct core, or its driver, behave like a broken one. */
-export interface Variant {
+export interface PlantedRaftBug {
   readonly name: string
   /** Disables the checks on outgoing messages, so that the bug must be detected by its consequences. */
   readonly blind?: boolean
   /** Weights that make random schedules more likely to trigger the bug. */
-  readonly focus?: Focus
+  readonly focus?: ActionWeightFactors
   readonly voters?: number
   readonly incoming?: (node: TestNode, message: Message<TestBatch>) => Message<TestBatch>
   readonly outgoing?: (node: TestNode, to: NodeId, message: Message<TestBatch>) => Message<TestBatch>
@@ -41,7 +41,7 @@ export interface Variant {
   readonly damaged?: (state: HardState) => HardState
   readonly tombstone?: (state: HardState) => HardState
   /** Overrides the local log bounds that are passed to the core. */
-  readonly local?: Partial<LocalBytes>
+  readonly local?: Partial<LocalLogBounds>
   readonly after?: (node: TestNode, cluster: Cluster, event: RaftEvent<TestBatch>) => void
 }
 

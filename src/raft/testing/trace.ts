@@ -4,30 +4,30 @@
 import type { EpochStart } from '../../base/epoch-table.ts'
 import type { Message } from '../messages.ts'
 import type { JournalOp, TestBatch } from './disk-model.ts'
-import { show } from './invariants.ts'
+import { showLogPosition } from './invariants.ts'
 
 export function showMessage(message: Message<TestBatch>): string {
   switch (message.kind) {
     case 'pre-vote':
     case 'vote':
-      return `${message.kind} ${message.term} by ${show(message.end)}`
+      return `${message.kind} ${message.term} by ${showLogPosition(message.end)}`
     case 'pre-vote-reply':
       return `pre-vote ${message.forTerm} ${message.granted ? 'granted' : `refused in ${message.term}`}`
     case 'vote-grant':
       return `vote granted in ${message.term}${message.logStart > 0 ? `, log start ${message.logStart}` : ''}`
     case 'append':
       return [
-        `append ${message.term} after ${show(message.prev)}:`,
+        `append ${message.term} after ${showLogPosition(message.prev)}:`,
         ...message.starts.map(showStart),
         ...(message.batches.length > 0 ? [showBatches(message.batches)] : []),
-        `commit ${show(message.commit)}`,
+        `commit ${showLogPosition(message.commit)}`,
         ...(message.logStart > 0 ? [`log start ${message.logStart}`] : []),
         ...(message.round > 0 ? [`round ${message.round}`] : []),
         ...(message.probe ? ['?'] : []),
       ].join(' ')
     case 'ack':
       return [
-        `ack ${message.term}: durable ${show(message.durable)}, accepted ${show(message.accepted)}`,
+        `ack ${message.term}: durable ${showLogPosition(message.durable)}, accepted ${showLogPosition(message.accepted)}`,
         ...(message.logStart > 0 ? [`log start ${message.logStart}`] : []),
         ...(message.round > 0 ? [`round ${message.round}`] : []),
         ...(message.suspect ? ['suspect'] : []),
@@ -35,17 +35,17 @@ export function showMessage(message: Message<TestBatch>): string {
       ].join(', ')
     case 'mismatch': {
       const epochs = message.epochs.map(showStart).join(' ')
-      return `mismatch ${message.term} at ${show(message.prev)}: ${epochs} to ${show(message.end)}`
+      return `mismatch ${message.term} at ${showLogPosition(message.prev)}: ${epochs} to ${showLogPosition(message.end)}`
     }
     case 'install':
       return [
         `install ${message.term} at ${message.begin}: ${message.epochs.map(showStart).join(' ')}`,
         ...(message.tombstonesRemovedBelow > 0
-          ? [`unless ${show(message.keep)} is held: no tombstones below ${message.tombstonesRemovedBelow}`]
+          ? [`unless ${showLogPosition(message.keep)} is held: no tombstones below ${message.tombstonesRemovedBelow}`]
           : []),
       ].join(', ')
     case 'clear':
-      return `clear ${message.term} at ${show(message.at)}`
+      return `clear ${message.term} at ${showLogPosition(message.at)}`
     case 'vote-refusal':
     case 'deferred':
     case 'timeout-now':
@@ -58,7 +58,7 @@ export function showOperation(op: JournalOp): string {
   switch (op.kind) {
     case 'hard-state': {
       const { term, votedFor, suspect, floor } = op.state
-      const rest = `${suspect ? ', suspect' : ''}${floor === undefined ? '' : `, floor ${show(floor)}`}`
+      const rest = `${suspect ? ', suspect' : ''}${floor === undefined ? '' : `, floor ${showLogPosition(floor)}`}`
       return `term ${term}, vote ${votedFor ?? 'none'}${rest}`
     }
     case 'start-epoch':
@@ -66,7 +66,7 @@ export function showOperation(op: JournalOp): string {
     case 'append':
       return `append ${showBatches(op.batches)}`
     case 'truncate':
-      return `truncate to ${show(op.to)}`
+      return `truncate to ${showLogPosition(op.to)}`
     case 'install':
       return `install at ${op.begin}: ${op.epochs.map(showStart).join(' ')}`
     case 'advance-log-start':

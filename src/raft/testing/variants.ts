@@ -4,10 +4,10 @@
 
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type NodeId, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
-import { NOTHING } from '../durability.ts'
+import { EMPTY_LOG_POSITION } from '../durability.ts'
 import type { Message, PreVoteRequest, VoteRequest } from '../messages.ts'
 import type { Cluster } from './cluster.ts'
-import type { TestNode, Variant } from './test-node.ts'
+import type { TestNode, PlantedRaftBug } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 
 /** A round number high enough to apply to any return of a suspect. */
@@ -25,20 +25,20 @@ const judged = (
   node: TestNode,
   message: PreVoteRequest | VoteRequest,
   good: boolean,
-): PreVoteRequest | VoteRequest => ({ ...message, end: good ? node.accepted.end : NOTHING })
+): PreVoteRequest | VoteRequest => ({ ...message, end: good ? node.accepted.end : EMPTY_LOG_POSITION })
 
 const isVote = (message: Message<TestBatch>): message is PreVoteRequest | VoteRequest =>
   message.kind === 'vote' || message.kind === 'pre-vote'
 
 /** Violates law R2: acknowledgements and votes are sent before they are durable. */
-export const promisesBeforeSync: Variant = {
+export const promisesBeforeSync: PlantedRaftBug = {
   name: 'promises before the sync',
   blind: true,
   durable: (node) => node.accepted,
 }
 
 /** Violates law R2: votes are reported as durable but never saved. */
-export const forgetsVotes: Variant = {
+export const forgetsVotes: PlantedRaftBug = {
   name: 'does not save votes',
   focus: { crash: 4, time: 6, transfer: 6, damage: 0, distrust: 0, append: 0.2 },
   voters: 3,
@@ -57,7 +57,7 @@ export const forgetsVotes: Variant = {
 }
 
 /** Violates thesis 3.6.1: compares logs by length instead of by epoch first. */
-export const votesByOffset: Variant = {
+export const votesByOffset: PlantedRaftBug = {
   name: 'votes by offset',
   focus: { crash: 3, time: 3, partition: 3, damage: 0, distrust: 0 },
   voters: 3,
@@ -67,7 +67,7 @@ export const votesByOffset: Variant = {
 }
 
 /** Violates thesis 3.6.2 (figure 3.7). */
-export const commitsOldEpochs: Variant = {
+export const commitsOldEpochs: PlantedRaftBug = {
   name: 'commits entries of an old epoch by counting',
   focus: { crash: 3, time: 4, partition: 4, damage: 0, distrust: 0, append: 0.5 },
   voters: 5,
@@ -86,7 +86,7 @@ export const commitsOldEpochs: Variant = {
 }
 
 /** Violates law R9: a follower commits entries that it has not verified against the leader. */
-export const commitsByLogEnd: Variant = {
+export const commitsByLogEnd: PlantedRaftBug = {
   name: 'commits up to the log end',
   focus: { crash: 2, time: 2, partition: 3, damage: 0, distrust: 0 },
   voters: 3,
@@ -111,7 +111,7 @@ function truncateBehind(cluster: Cluster, { id, disk }: TestNode, to: Position):
 }
 
 /** Violates law R1: treats an append that ends before the log end as a conflict. */
-export const truncatesAtMessageEnd: Variant = {
+export const truncatesAtMessageEnd: PlantedRaftBug = {
   name: 'truncates at the end of a message',
   focus: { damage: 0, distrust: 0, time: 3, transfer: 4 },
   blind: true,
@@ -125,7 +125,7 @@ export const truncatesAtMessageEnd: Variant = {
 }
 
 /** Violates law R1: a truncation also removes the starts of older epochs at its offset. */
-export const truncatesByOffset: Variant = {
+export const truncatesByOffset: PlantedRaftBug = {
   name: 'truncates by offset',
   blind: true,
   operation: (node, op) => (op.kind === 'truncate' ? { ...op, to: lower(op.to, before(node, op.to.offset)) } : op),
@@ -146,12 +146,12 @@ const late = {
     node.lastAck = undefined
     cluster.post(node, last.to, { ...last.message, durable })
   },
-} satisfies Omit<Variant, 'name'>
+} satisfies Omit<PlantedRaftBug, 'name'>
 
-export const acknowledgesLate: Variant = { ...late, name: 'acknowledges after a change of term' }
+export const acknowledgesLate: PlantedRaftBug = { ...late, name: 'acknowledges after a change of term' }
 
 /** Combines two deviations that are each safe alone. Late acknowledgements are forbidden because of this combination. */
-export const acknowledgesLateVotesByDurableEnd: Variant = {
+export const acknowledgesLateVotesByDurableEnd: PlantedRaftBug = {
   ...late,
   name: 'acknowledges after a change of term, and votes by the durable end',
   blind: true,
@@ -160,7 +160,7 @@ export const acknowledgesLateVotesByDurableEnd: Variant = {
 }
 
 /** Violates law R5: a replica that lost its state is not marked as a suspect. */
-export const unnoticedDamage: Variant = {
+export const unnoticedDamage: PlantedRaftBug = {
   name: 'takes part after damage as if nothing had been lost',
   blind: true,
   operation: (_, op) => (op.kind === 'hard-state' ? { ...op, state: { ...op.state, suspect: false } } : op),
@@ -168,7 +168,7 @@ export const unnoticedDamage: Variant = {
 }
 
 /** Violates law R5: heals a suspect before the commit has been confirmed without it. */
-export const clearsAtOnce: Variant = {
+export const healsSuspectImmediately: PlantedRaftBug = {
   name: 'takes a suspect replica for whole at its first acknowledgement',
   focus: { crash: 2, time: 2, damage: 6 },
   voters: 3,
@@ -185,7 +185,7 @@ export const clearsAtOnce: Variant = {
  * Violates law R5: heals a suspect once a majority confirms, without waiting for every voter. A forgotten vote in a later epoch then
  * loses data.
  */
-export const clearsByMajority: Variant = {
+export const healsSuspectByMajority: PlantedRaftBug = {
   name: 'takes a suspect replica for whole before every other voter answered',
   focus: { crash: 2, time: 3, damage: 6, transfer: 4 },
   voters: 5,
@@ -205,7 +205,7 @@ export const clearsByMajority: Variant = {
 }
 
 /** Violates law R5: counts a vote for any candidacy of this replica in the term. */
-export const grantsNameNoCandidacy: Variant = {
+export const countsVotesOfOldCandidacy: PlantedRaftBug = {
   name: 'counts votes for a candidacy that it has forgotten',
   blind: true,
   outgoing: (node, _, message) => {
@@ -216,7 +216,7 @@ export const grantsNameNoCandidacy: Variant = {
 }
 
 /** Violates law R10: does not reset a follower that missed removed tombstones, so it keeps the deleted keys. */
-export const continuesAcrossTombstones: Variant = {
+export const continuesAcrossTombstones: PlantedRaftBug = {
   name: 'continues across removed tombstones',
   focus: { compact: 30, append: 2, cut: 2, partition: 2, damage: 0, distrust: 0, 'log-start': 0 },
   voters: 3,
@@ -228,7 +228,7 @@ export const continuesAcrossTombstones: Variant = {
  * Violates law R10: resets a log that holds the `keep` position, although a commit may rely on it and the leader acted on a stale
  * response.
  */
-export const beginsAnewInAnyCase: Variant = {
+export const resetsLogUnconditionally: PlantedRaftBug = {
   name: 'begins its log anew though it holds what the leader asks for',
   focus: { compact: 30, append: 2, cut: 2, partition: 2 },
   voters: 3,

@@ -3,15 +3,15 @@
 import * as header from '../batch-header.ts'
 import { sealBatch } from '../build.ts'
 import { type Codec, codecId, CODECS, compress } from '../codecs.ts'
-import { wideVarlong } from '../varint.ts'
+import { encodeBigIntVarlong } from '../varint.ts'
 
-export const NANOSECONDS = 1_700_000_000_123_456_789n
+export const NANOSECOND_TIMESTAMP = 1_700_000_000_123_456_789n
 
 const around = (bits: bigint): bigint[] => [-2n, -1n, 0n, 1n].map((step) => (1n << bits) + step)
 
 export const BOUNDARY_VALUES: readonly bigint[] = [
   ...[0n, 31n, 32n, 52n, 53n, 62n, 63n].flatMap(around).flatMap((value) => [value, -value]),
-  NANOSECONDS,
+  NANOSECOND_TIMESTAMP,
   // Just beyond the range of a Date.
   8_640_000_000_000_001n,
 ].filter((value) => BigInt.asIntN(64, value) === value)
@@ -51,14 +51,14 @@ export function foreignBatch(batch: ForeignBatch): Uint8Array {
   const payload = records.map(({ timestamp, offsetDelta, key, valueBytes }, index) => {
     const body = Buffer.concat([
       Uint8Array.of(0),
-      wideVarlong(BigInt.asIntN(64, timestamp - base)),
-      wideVarlong(BigInt(offsetDelta ?? index)),
+      encodeBigIntVarlong(BigInt.asIntN(64, timestamp - base)),
+      encodeBigIntVarlong(BigInt(offsetDelta ?? index)),
       Uint8Array.of(2, key),
-      wideVarlong(BigInt(valueBytes)),
+      encodeBigIntVarlong(BigInt(valueBytes)),
       // The value, and the number of headers.
       new Uint8Array(Math.max(valueBytes, 0) + 1),
     ])
-    return Buffer.concat([wideVarlong(BigInt(body.length)), body])
+    return Buffer.concat([encodeBigIntVarlong(BigInt(body.length)), body])
   })
   const head = Buffer.alloc(header.BATCH_HEADER_BYTES)
   head.writeBigInt64BE(batch.baseOffset ?? 0n, header.BASE_OFFSET_AT)
@@ -79,9 +79,9 @@ const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
 
 /**
  * Describes a non-transactional batch with a boundary value or the default in each field. `choices` are natural numbers (see
- * `CHOICES`).
+ * `BOUNDARY_BATCH_CHOICES`).
  */
-export function oddBatch(choices: readonly number[]): ForeignBatch {
+export function boundaryValueBatch(choices: readonly number[]): ForeignBatch {
   let next = 0
   const pick = <T>(values: readonly T[]): T => values[choices[next++]! % values.length]!
   const maybe = <T>(values: readonly T[]): T | undefined => (pick([false, true]) ? pick(values) : undefined)
@@ -101,5 +101,5 @@ export function oddBatch(choices: readonly number[]): ForeignBatch {
   }
 }
 
-/** How many choices `oddBatch` needs, as constraints of a generated array. */
-export const CHOICES = { minLength: 29, maxLength: 29 }
+/** How many choices `boundaryValueBatch` needs, as constraints of a generated array. */
+export const BOUNDARY_BATCH_CHOICES = { minLength: 29, maxLength: 29 }

@@ -9,13 +9,13 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { Store } from '../../storage/store.ts'
 import { RaftLogHost } from '../raft-log-host.ts'
 
-export function aloneOver(
+export function standaloneLogHost(
   store: Store,
   options: { readonly nodeId?: number; readonly fatal?: Host['fatal']; readonly time?: FakeClock } = {},
 ): RaftLogHost {
   const time = options.time ?? new FakeClock()
   const host: Host = { ...time.host, ...(options.fatal === undefined ? {} : { fatal: options.fatal }) }
-  const node = MultiRaft.alone({
+  const node = MultiRaft.standalone({
     env: { clock: time.clock, timers: time.timers, random: NOT_RANDOM, host },
     nodeId: asNodeId(options.nodeId ?? 1),
     store,
@@ -25,7 +25,7 @@ export function aloneOver(
 }
 
 /** Returns the voters of a group whose only voter is this node. */
-export function aloneIn(store: Store, nodeId = 1): readonly Voter[] {
+export function soleVoterOf(store: Store, nodeId = 1): readonly Voter[] {
   return [{ nodeId: asNodeId(nodeId), directoryId: store.directoryId }]
 }
 

@@ -9,7 +9,7 @@ import {
   asNodeId,
   asOffset,
   type LeaderEpoch,
-  type LocalStart,
+  type LocalLogStartOffset,
   type LogId,
   type NodeId,
   type Offset,
@@ -21,7 +21,7 @@ import { VoterSet } from '../../base/voter-set.ts'
 import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import type { ReadRequest, SegmentInfo, Snapshots, StoredBytes } from '../../storage/store.ts'
 import { COMMITTED, CommitWaiters } from '../commit-waiters.ts'
-import { Observers } from '../observers.ts'
+import { LogObserverList } from '../observers.ts'
 import type {
   AppendRejection,
   AppendResult,
@@ -62,7 +62,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   barrier: CommitOutcome = COMMITTED
   readonly #log = new MemoryLog()
   readonly #waiters = new CommitWaiters()
-  readonly #observers = new Observers(throwing)
+  readonly #observers = new LogObserverList(throwing)
   #role: Role = { kind: 'follower', epoch: asLeaderEpoch(-1), leader: undefined }
   #committed: Position = this.#log.end
 
@@ -182,7 +182,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.logStart
   }
 
-  get localStart(): LocalStart {
+  get localStart(): LocalLogStartOffset {
     return this.#log.localStart
   }
 

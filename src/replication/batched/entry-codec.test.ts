@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { AppendAck } from '../../raft/messages.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { ackBytes, appendBytes, isSteadyAppend, putAck, putAppend, readEntry } from './entry-codec.ts'
+import { ackBytes, appendBytes, isBatchableAppend, putAck, putAppend, readEntry } from './entry-codec.ts'
 import { GroupIndex } from './group-index.ts'
 
 const fromHex = (text: string) => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
@@ -78,10 +78,10 @@ test('an append is not batched if it is a probe or has a position of an earlier 
   const offsets = { from: asOffset(8), below: asOffset(9) }
   const plan = { kind: 'append', prev: at(7, 8), starts: [], probe: false, ...offsets } as const
   const fields = { ...COMMON, commit: at(7, 8) }
-  assert.ok(isSteadyAppend(plan, fields))
-  assert.ok(!isSteadyAppend({ ...plan, probe: true }, fields))
-  assert.ok(!isSteadyAppend({ ...plan, prev: at(6, 8) }, fields))
-  assert.ok(!isSteadyAppend(plan, { ...fields, commit: at(6, 8) }))
+  assert.ok(isBatchableAppend(plan, fields))
+  assert.ok(!isBatchableAppend({ ...plan, probe: true }, fields))
+  assert.ok(!isBatchableAppend({ ...plan, prev: at(6, 8) }, fields))
+  assert.ok(!isBatchableAppend(plan, { ...fields, commit: at(6, 8) }))
 })
 
 test('the index finds a group by its full id, even if hashes collide', () => {

@@ -8,11 +8,11 @@
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { EntrySpace } from '../../peers/transport/frame-builder.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { NO_STARTS } from '../../raft/log-view.ts'
+import { NO_EPOCH_STARTS } from '../../raft/log-view.ts'
 import type { AppendAck, AppendRequest } from '../../raft/messages.ts'
 import { int32At, int64At, putInt32, putInt64 } from '../../records/batch-header.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
-import { batchesOf, NO_PAYLOAD, type WireBatch } from '../group/group-codec.ts'
+import { parseWireBatches, NO_PAYLOAD, type WireBatch } from '../group/group-codec.ts'
 
 const APPEND = 1
 const ACK = 2
@@ -28,10 +28,10 @@ const LENGTH_BYTES = 4
 
 export type AppendFields = Pick<AppendRequest<never>, 'term' | 'commit' | 'logStart' | 'round'>
 
-export const isSteadyAppend = (plan: AppendPlan, { term, commit }: AppendFields): boolean =>
+export const isBatchableAppend = (plan: AppendPlan, { term, commit }: AppendFields): boolean =>
   !plan.probe && plan.prev.epoch === term && commit.epoch === term
 
-export const isSteadyAck = ({ term, durable, suspect, begunBelow }: AppendAck): boolean =>
+export const isBatchableAck = ({ term, durable, suspect, begunBelow }: AppendAck): boolean =>
   durable.epoch === term && !suspect && begunBelow === 0
 
 /** The encoded size of an acknowledgement. `key` is the group id in UTF-8. */
@@ -132,8 +132,8 @@ export function readEntry(frame: Uint8Array, at: number): FrameEntry {
     logStart,
     probe: false,
     round,
-    starts: NO_STARTS,
-    batches: batchesOf(bytes),
+    starts: NO_EPOCH_STARTS,
+    batches: parseWireBatches(bytes),
   }
   return { keyAt, keyEnd, end, message, bytes }
 }

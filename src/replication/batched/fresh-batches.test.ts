@@ -19,13 +19,13 @@ const plan = (from: number, below: number): AppendPlan => ({
 test('fresh batches serve only a plan for exactly their offsets', () => {
   const fresh = new FreshBatches(new Uint8Array(100), asOffset(6), at(2, 7))
   fresh.add(new Uint8Array(100), at(2, 9))
-  assert.ok(fresh.carryOut(plan(6, 9)))
-  for (const other of [plan(5, 9), plan(7, 9), plan(6, 7)]) assert.ok(!fresh.carryOut(other))
+  assert.ok(fresh.canServe(plan(6, 9)))
+  for (const other of [plan(5, 9), plan(7, 9), plan(6, 7)]) assert.ok(!fresh.canServe(other))
 })
 
 test('fresh batches are copied up to 32 KiB in total', () => {
   const fresh = new FreshBatches(new Uint8Array(32 << 10), asOffset(6), at(2, 7))
-  assert.ok(fresh.carryOut(plan(6, 7)))
+  assert.ok(fresh.canServe(plan(6, 7)))
   fresh.add(new Uint8Array(1), at(2, 8))
-  assert.ok(!fresh.carryOut(plan(6, 8)))
+  assert.ok(!fresh.canServe(plan(6, 8)))
 })

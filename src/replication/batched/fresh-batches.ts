@@ -30,7 +30,7 @@ export class FreshBatches implements BatchRun {
   }
 
   /** Whether these are exactly the planned batches, and small enough to copy. */
-  carryOut({ from, below }: AppendPlan): boolean {
+  canServe({ from, below }: AppendPlan): boolean {
     return from === this.from && below === this.end.offset && this.bytes <= RUN_BYTES_MAX
   }
 }

@@ -6,8 +6,8 @@ import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { CallHandler, RpcTransport } from '../../peers/rpc.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
-import { CatchUps } from './catch-ups.ts'
-import { RemoteStarts } from './remote-starts.ts'
+import { CatchUpReporter } from './catch-ups.ts'
+import { TieredStartVerifier } from './remote-starts.ts'
 
 const [one, four] = [asNodeId(1), asNodeId(4)]
 const log = asLogId('t-0')
@@ -31,7 +31,7 @@ function loopback() {
 test('CATCH_UPS', async () => {
   const { calls, sent } = loopback()
   const learner = { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }
-  const catchUps = new CatchUps({ calls, peers: () => [four], local: () => [learner] })
+  const catchUps = new CatchUpReporter({ calls, peers: () => [four], local: () => [learner] })
   assert.deepEqual(await catchUps.describe(), [learner, learner])
   const json = '[{"log":"t-0","leader":1,"nodeId":4,"bytesDone":5,"bytesTotal":9,"bytesPerSecond":2}]'
   assert.deepEqual(sent, [[20, '', hex(Buffer.from(json))]])
@@ -84,7 +84,7 @@ test('a permit that is released unused returns its credit', async () => {
 test('VERIFY_REMOTE', async () => {
   const { calls, sent } = loopback()
   const range = { from: asOffset(7), to: asOffset(2 ** 40) }
-  const starts = new RemoteStarts({
+  const starts = new TieredStartVerifier({
     calls,
     verify: (id, { to }) => (id === log ? Promise.resolve(asOffset(to - 1)) : undefined),
   })

@@ -58,7 +58,7 @@ export interface ThrottleConfig {
 }
 
 /** Permission from the throttle to send one append. */
-export interface Permit {
+export interface CatchUpPermit {
   readonly maxBytes: number
   /** Reports the bytes actually sent. A single batch may exceed `maxBytes`. */
   sent(bytes: number): void
@@ -127,7 +127,7 @@ export class CatchUpThrottle {
   }
 
   /** Returns a permit, or undefined and calls `retry` when it is this caller's turn. A caller must reuse one `retry` function per node. */
-  acquire(to: NodeId, sides: ThrottledSides, retry: Waiter): Permit | undefined {
+  acquire(to: NodeId, sides: ThrottledSides, retry: Waiter): CatchUpPermit | undefined {
     const receiver = this.#receiver(to)
     const turn = this.#turn?.waiter === retry ? this.#turn : undefined
     const isFirst = turn === undefined ? receiver.waiters.size === 0 : turn.outcome === 'unused'
@@ -149,7 +149,7 @@ export class CatchUpThrottle {
     this.#serving?.cancel()
   }
 
-  #permit(receiver: Receiver, sides: ThrottledSides): Permit | undefined {
+  #permit(receiver: Receiver, sides: ThrottledSides): CatchUpPermit | undefined {
     const { windowBytes, appendBytes } = this.#limits()
     if (receiver.inFlightBytes >= windowBytes) return undefined
     let maxBytes = appendBytes
@@ -171,7 +171,7 @@ export class CatchUpThrottle {
     return this.#track(receiver, sides, maxBytes)
   }
 
-  #track(receiver: Receiver, sides: ThrottledSides, maxBytes: number): Permit {
+  #track(receiver: Receiver, sides: ThrottledSides, maxBytes: number): CatchUpPermit {
     let held = maxBytes
     let state: 'granted' | 'sent' | 'released' = 'granted'
     const settle = (bytes: number): void => {

@@ -34,17 +34,17 @@ export const CATCH_UPS_RPC = defineRpc({
   response: jsonBody(json.array(catchUp)),
 })
 
-export interface CatchUpsOptions {
+export interface CatchUpReporterOptions {
   readonly calls: RpcTransport
   /** The other nodes that are up and support the RPC. */
   readonly peers: () => readonly NodeId[]
   readonly local: () => readonly CatchUp[]
 }
 
-export class CatchUps {
-  readonly #options: CatchUpsOptions
+export class CatchUpReporter {
+  readonly #options: CatchUpReporterOptions
 
-  constructor(options: CatchUpsOptions) {
+  constructor(options: CatchUpReporterOptions) {
     this.#options = options
     CATCH_UPS_RPC.serve(options.calls, () => options.local())
   }
@@ -66,7 +66,7 @@ export interface CopiedBytes {
 }
 
 /** Estimates the copied bytes of a learner whose log ends at `end`. Exact at the start of a segment. */
-export function estimatedCopy(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
+export function estimateCopiedBytes(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
   if (segment === undefined) return { baseOffset: end, bytes: 0, countedFrom: end }
   const bytes = segment.bytes - bytesAbove([segment], end)

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DiskReads } from './disk-reads.ts'
+import { CatchUpReadScheduler } from './disk-reads.ts'
 
 test('two reads run at once, the replica furthest behind is next, and a failed read frees its slot', async () => {
-  const reads = new DiskReads()
+  const reads = new CatchUpReadScheduler()
   const begun: number[] = []
   const ends = new Map<number, { end: () => void; fail: () => void }>()
   const read = (behind: number) =>
@@ -31,7 +31,7 @@ test('two reads run at once, the replica furthest behind is next, and a failed r
 })
 
 test('a replica with little lag does not wait until all others have caught up', async () => {
-  const reads = new DiskReads()
+  const reads = new CatchUpReadScheduler()
   let others = 0
   let isDone = false
   const catchUp = async (behind: number): Promise<void> => {

@@ -5,16 +5,16 @@
 const CONCURRENT_MAX = 2
 const LONGEST_WAITING_EVERY = 4
 
-interface Waiting {
+interface PendingRead {
   readonly behindBytes: number
   readonly start: () => Promise<unknown>
 }
 
-export class DiskReads {
+export class CatchUpReadScheduler {
   #running = 0
   /** The number of choices made between several waiting reads. */
   #chosen = 0
-  readonly #waiting: Waiting[] = []
+  readonly #waiting: PendingRead[] = []
 
   /** Runs `read` when a slot is free. `behindBytes` is the replica's lag, in any consistent unit. */
   run<T>(behindBytes: number, read: () => Promise<T>): Promise<T> {

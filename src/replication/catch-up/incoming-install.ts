@@ -7,7 +7,7 @@ import type { InstallRequest } from '../../raft/messages.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { GroupNode } from '../group/group-node.ts'
 
-interface Gathering {
+interface PartialSnapshot {
   readonly from: NodeId
   readonly head: InstallRequest
   readonly pieces: Uint8Array[]
@@ -25,7 +25,7 @@ export interface IncomingInstallOptions {
 
 export class IncomingInstall {
   readonly #options: IncomingInstallOptions
-  #gathering: Gathering | undefined
+  #partial: PartialSnapshot | undefined
 
   constructor(options: IncomingInstallOptions) {
     this.#options = options
@@ -33,7 +33,7 @@ export class IncomingInstall {
 
   receive(from: NodeId, message: InstallRequest, piece: Uint8Array): void {
     const { node, stored, install, refuse } = this.#options
-    const whole = this.#take(from, message, piece)
+    const whole = this.#addChunk(from, message, piece)
     if (message.snapshot === undefined || whole === undefined) return
     const adopted = stored.snapshots.adopt(message.snapshot.at, whole).then((durable) => {
       if (durable) install(from, message)
@@ -43,30 +43,30 @@ export class IncomingInstall {
   }
 
   /** Adds a chunk, and returns the snapshot if it is now complete. A chunk that does not continue the current snapshot discards it. */
-  #take(from: NodeId, message: InstallRequest, piece: Uint8Array): Uint8Array | undefined {
+  #addChunk(from: NodeId, message: InstallRequest, piece: Uint8Array): Uint8Array | undefined {
     const part = message.snapshot
     if (part === undefined) return undefined
-    if (part.from === 0) this.#gathering = { from, head: message, pieces: [], bytes: 0 }
-    const gathering = this.#gathering
+    if (part.from === 0) this.#partial = { from, head: message, pieces: [], bytes: 0 }
+    const gathering = this.#partial
     if (gathering === undefined || !continues(gathering, from, message)) {
-      this.#gathering = undefined
+      this.#partial = undefined
       return undefined
     }
     // Copy the chunk, because the frame's buffer is reused.
     gathering.pieces.push(piece.slice())
     gathering.bytes += piece.length
     if (gathering.bytes < part.totalBytes) return undefined
-    this.#gathering = undefined
+    this.#partial = undefined
     return Buffer.concat(gathering.pieces)
   }
 
   /** Discards a partial snapshot from this leader, whose connection has ended. */
   forget(from: NodeId): void {
-    if (this.#gathering?.from === from) this.#gathering = undefined
+    if (this.#partial?.from === from) this.#partial = undefined
   }
 }
 
-function continues({ from, head, bytes }: Gathering, node: NodeId, message: InstallRequest): boolean {
+function continues({ from, head, bytes }: PartialSnapshot, node: NodeId, message: InstallRequest): boolean {
   const [one, other] = [head.snapshot, message.snapshot]
   return (
     from === node &&

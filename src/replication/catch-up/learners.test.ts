@@ -6,9 +6,9 @@ import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import { CatchUpThrottle, type Permit, UNTHROTTLED } from './catch-up-throttle.ts'
+import { CatchUpThrottle, type CatchUpPermit, UNTHROTTLED } from './catch-up-throttle.ts'
 import { inSyncCountOf } from '../leader/in-sync.ts'
-import { judgeGroup, type ReplicaReport } from '../loss/loss-verdicts.ts'
+import { judgeGroupLoss, type ReplicaReport } from '../loss/loss-verdicts.ts'
 import { tombstonesKeptFrom } from '../loss/spare.ts'
 import { at } from '../testing/fake-log.ts'
 import { APPEND, LoneGroup } from '../testing/lone-group.ts'
@@ -140,7 +140,7 @@ test('partitions take turns within the window, which shrinks while producers wri
     grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })
-  const inFlight: Permit[] = []
+  const inFlight: CatchUpPermit[] = []
   const served: string[] = []
   const sender = (name: string) => {
     const pump = (): void => {
@@ -178,7 +178,11 @@ test('accepted loss takes the voters from the longest log', () => {
   const recorded = { epoch: asLeaderEpoch(5), voters: voters(4, 5, 6) }
   const judged = (holders: number[], states: Record<number, ReplicaReport>) => {
     const map = new Map(Object.entries(states).map(([id, one]) => [asNodeId(Number(id)), one]))
-    const { verdict, reconfigure } = judgeGroup(map, { initial: nodes(1, 2, 3), recorded, holders: nodes(...holders) })
+    const { verdict, reconfigure } = judgeGroupLoss(map, {
+      initial: nodes(1, 2, 3),
+      recorded,
+      holders: nodes(...holders),
+    })
     return [verdict.kind, 'clear' in verdict ? verdict.clear : [], reconfigure]
   }
   const moved = { sets: [nodes(4, 5, 7)] }

@@ -15,9 +15,9 @@ import { groupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-c
 import type { GroupNode } from '../group/group-node.ts'
 import { isTransactionalSnapshot } from '../group/transaction-level.ts'
 
-const PIECE_BYTES = 256 * 1024
+const CHUNK_BYTES = 256 * 1024
 
-interface Sending {
+interface SnapshotTransfer {
   readonly plan: InstallPlan
   /** The result of the snapshot lookup, or undefined while that is in progress. */
   found: { readonly snapshot: Snapshot | undefined } | undefined
@@ -41,7 +41,7 @@ export interface OutgoingInstallsOptions {
 
 export class OutgoingInstalls {
   readonly #options: OutgoingInstallsOptions
-  readonly #sending = new Map<NodeId, Sending>()
+  readonly #sending = new Map<NodeId, SnapshotTransfer>()
 
   constructor(options: OutgoingInstallsOptions) {
     this.#options = options
@@ -86,12 +86,12 @@ export class OutgoingInstalls {
     for (const to of [...this.#sending.keys()]) this.forget(to)
   }
 
-  #begin(to: NodeId, plan: InstallPlan): Sending {
+  #begin(to: NodeId, plan: InstallPlan): SnapshotTransfer {
     const { node, group, ready, defer } = this.#options
-    const sending: Sending = { plan, found: undefined, sentBytes: 0, running: false }
+    const sending: SnapshotTransfer = { plan, found: undefined, sentBytes: 0, running: false }
     this.#sending.set(to, sending)
     if (plan.begin === 0) {
-      sending.found = NOTHING_BELOW
+      sending.found = NO_SNAPSHOT
       return sending
     }
     const isCurrent = (): boolean => this.#sending.get(to) === sending
@@ -115,7 +115,7 @@ export class OutgoingInstalls {
    * so it falls back to the oldest, which was committed when the local start moved (see `storage/log/snapshots.ts`). Returns
    * undefined if the install must wait for a snapshot.
    */
-  async find({ begin }: InstallPlan): Promise<Sending['found']> {
+  async find({ begin }: InstallPlan): Promise<SnapshotTransfer['found']> {
     const { stored, raft, snapshotWanted } = this.#options
     const { held, read } = await stored.snapshots.survey()
     const usable = held.filter(({ offset }) => offset >= begin)
@@ -126,14 +126,14 @@ export class OutgoingInstalls {
       const snapshot = await read(at)
       if (snapshot !== undefined && snapshot.bytes.length <= SNAPSHOT_BYTES_MAX) return { snapshot }
     }
-    return snapshotWanted() ? undefined : NOTHING_BELOW
+    return snapshotWanted() ? undefined : NO_SNAPSHOT
   }
 
-  #sendPiece(to: NodeId, sending: Sending, snapshot: Snapshot | undefined): boolean {
+  #sendPiece(to: NodeId, sending: SnapshotTransfer, snapshot: Snapshot | undefined): boolean {
     const { node, group, raft } = this.#options
     const { term } = raft
     const from = sending.sentBytes
-    const piece = snapshot?.bytes.subarray(from, from + PIECE_BYTES)
+    const piece = snapshot?.bytes.subarray(from, from + CHUNK_BYTES)
     const part = snapshot === undefined ? undefined : { at: snapshot.at, totalBytes: snapshot.bytes.length, from }
     const frame = groupFrame(group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
     if (!node.send(to, 'data', frame)) return false
@@ -142,4 +142,4 @@ export class OutgoingInstalls {
   }
 }
 
-const NOTHING_BELOW: Sending['found'] = { snapshot: undefined }
+const NO_SNAPSHOT: SnapshotTransfer['found'] = { snapshot: undefined }

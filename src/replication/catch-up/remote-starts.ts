@@ -25,16 +25,16 @@ export const VERIFY_REMOTE_RPC = defineRpc({
   ),
 })
 
-export interface RemoteStartsOptions {
+export interface TieredStartVerifierOptions {
   readonly calls: RpcTransport
   /** Resolves with the offset up to which this node can read the range from tiered storage. Undefined if its replica is not open yet. */
   readonly verify: (log: LogId, range: SegmentRange) => Promise<Offset> | undefined
 }
 
-export class RemoteStarts {
-  readonly #calls: RemoteStartsOptions['calls']
+export class TieredStartVerifier {
+  readonly #calls: TieredStartVerifierOptions['calls']
 
-  constructor({ calls, verify }: RemoteStartsOptions) {
+  constructor({ calls, verify }: TieredStartVerifierOptions) {
     this.#calls = calls
     VERIFY_REMOTE_RPC.serve(calls, async ({ log, ...range }) => (await verify(log, range)) ?? NOT_OPEN)
   }

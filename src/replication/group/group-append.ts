@@ -5,8 +5,8 @@ import type { Position } from '../../base/position.ts'
 
 type Reason = 'not-leader' | 'fenced-epoch' | 'storage-full'
 
-export type GroupAppend =
+export type GroupAppendResult =
   | { readonly kind: 'accepted'; readonly baseOffset: Offset; readonly end: Position }
   | { readonly kind: 'rejected'; readonly reason: Reason }
 
-export const rejected = (reason: Reason): GroupAppend => ({ kind: 'rejected', reason })
+export const rejectedGroupAppend = (reason: Reason): GroupAppendResult => ({ kind: 'rejected', reason })

@@ -8,7 +8,7 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError } from '../../peers/rpc.ts'
 import { CatchUpThrottle, type ThrottledSides, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
 import { RateMeter } from '../catch-up/catch-ups.ts'
-import { RemoteStarts } from '../catch-up/remote-starts.ts'
+import { TieredStartVerifier } from '../catch-up/remote-starts.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 
 const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
@@ -86,7 +86,7 @@ for (const [name, end] of Object.entries(ENDS)) {
 }
 
 test('a learner whose node does not respond skips nothing', async () => {
-  const starts = new RemoteStarts({
+  const starts = new TieredStartVerifier({
     calls: { handle: () => {}, call: () => Promise.reject(new CallError('no answer')) },
     verify: () => undefined,
   })

@@ -1,8 +1,8 @@
 // What a leader decides for followers that are behind: whether an append needs a permit of the node's throttle, and where a new
 // learner's log begins. It also measures the learners' progress.
 
-import type { LocalStart, LogId, NodeId, Offset } from '../../base/brand.ts'
-import type { LocalBytes } from '../../raft/events.ts'
+import type { LocalLogStartOffset, LogId, NodeId, Offset } from '../../base/brand.ts'
+import type { LocalLogBounds } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { ThrottledSides } from '../catch-up/catch-up-throttle.ts'
@@ -10,11 +10,11 @@ import {
   bytesAbove,
   type CatchUp,
   type CopiedBytes,
-  estimatedCopy,
+  estimateCopiedBytes,
   RateMeter,
   withCopied,
 } from '../catch-up/catch-ups.ts'
-import type { Followers } from '../leader/followers.ts'
+import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 
@@ -26,7 +26,7 @@ export interface GroupCatchUpOptions {
   readonly group: LogId
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
-  readonly followers: Followers
+  readonly followers: FollowerTracker
   /** As `GroupListener.remoteEnd`. */
   readonly remoteEnd: () => Offset | undefined
   /** Called when there may be something to send. */
@@ -62,7 +62,7 @@ export class GroupCatchUp {
       const learner = this.#learner(to)
       // The first append is a guess, which the learner rejects if it has less.
       if (learner.copied === undefined || from < learner.copied.countedFrom) {
-        learner.copied = estimatedCopy(stored.segments(), from)
+        learner.copied = estimateCopiedBytes(stored.segments(), from)
       }
       return { ...sides, reassignment: true }
     }
@@ -81,7 +81,7 @@ export class GroupCatchUp {
   }
 
   /** Returns the local log bounds from which the follower's appends are planned. Undefined while a learner is verifying tiered storage. */
-  bytesFor(to: NodeId): LocalBytes | undefined {
+  bytesFor(to: NodeId): LocalLogBounds | undefined {
     const { stored, followers, remoteEnd } = this.#options
     if (!followers.isLearner(to)) return stored
     const end = remoteEnd()
@@ -92,7 +92,7 @@ export class GroupCatchUp {
     if (typeof start !== 'number') return undefined
     if (start > end || start <= stored.localStart) return stored
     const { tombstonesRemovedBelow } = stored
-    return { localStart: start as number as LocalStart, tombstonesRemovedBelow }
+    return { localStart: start as number as LocalLogStartOffset, tombstonesRemovedBelow }
   }
 
   /** Records that the follower has persisted this many more bytes. */

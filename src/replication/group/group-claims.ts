@@ -4,11 +4,11 @@
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
 import type { GroupNode } from './group-node.ts'
 
-export class GroupClaims {
+export class LeadershipAnnouncer {
   readonly #group: LogId
   readonly #node: Pick<GroupNode, 'claim' | 'unclaim' | 'termChanged'>
   #led: LeaderEpoch | undefined
-  #vouched: LeaderEpoch | undefined
+  #publishedEpoch: LeaderEpoch | undefined
 
   constructor(
     group: LogId,
@@ -17,11 +17,11 @@ export class GroupClaims {
   ) {
     this.#group = group
     this.#node = node
-    this.#vouched = vouched
+    this.#publishedEpoch = vouched
   }
 
   /** Publishes the epoch in which this replica leads, or undefined if it does not. Returns false if nothing changed. */
-  lead(epoch: LeaderEpoch | undefined): boolean {
+  publishLeadership(epoch: LeaderEpoch | undefined): boolean {
     if (this.#led === epoch) return false
     if (this.#led !== undefined) this.#node.unclaim(this.#group)
     this.#led = epoch
@@ -30,9 +30,9 @@ export class GroupClaims {
   }
 
   /** Publishes the replica's epoch. Call it before the replica acts in a higher epoch, so that no read quorum counts it wrongly. */
-  vouch(epoch: LeaderEpoch | undefined): void {
-    if (epoch === this.#vouched) return
-    this.#vouched = epoch
+  publishEpoch(epoch: LeaderEpoch | undefined): void {
+    if (epoch === this.#publishedEpoch) return
+    this.#publishedEpoch = epoch
     this.#node.termChanged(this.#group)
   }
 }

@@ -13,7 +13,7 @@ import type { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { BatchRef, Message, SnapshotPart } from '../../raft/messages.ts'
 import { summarizeBatch, wholeBatchBytesAt, type BatchSummary } from '../../records/batch-header.ts'
-import { hasConfiguration, readStarts, writeStarts } from '../epoch-starts-codec.ts'
+import { hasConfiguration, readEpochStarts, writeEpochStarts } from '../epoch-starts-codec.ts'
 import { readGroupId } from './group-id.ts'
 
 /** One batch inside the bytes of a message. */
@@ -112,7 +112,7 @@ export function encodeGroupMessage(
       writer.int64(message.logStart)
       writer.int8(message.probe ? 1 : 0)
       writer.uint32(message.round)
-      writeStarts(writer, message.starts, id === APPEND_WITH_VOTERS)
+      writeEpochStarts(writer, message.starts, id === APPEND_WITH_VOTERS)
       for (const chunk of bytes) writer.reference(chunk)
       break
     case 'ack':
@@ -127,14 +127,14 @@ export function encodeGroupMessage(
       putPosition(writer, message.prev)
       putPosition(writer, message.end)
       writer.int64(message.logStart)
-      writeStarts(writer, message.epochs, false)
+      writeEpochStarts(writer, message.epochs, false)
       break
     case 'install':
       writer.int64(message.logStart)
       if (id !== KINDS.install) writer.int64(message.begin)
       putPosition(writer, message.keep)
       writer.int64(message.tombstonesRemovedBelow)
-      writeStarts(writer, message.epochs, id === INSTALL_WITH_VOTERS)
+      writeEpochStarts(writer, message.epochs, id === INSTALL_WITH_VOTERS)
       putSnapshotPart(writer, message.snapshot)
       for (const chunk of bytes) writer.reference(chunk)
       break
@@ -178,9 +178,9 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
       const logStart = offset(reader)
       const probe = flag(reader)
       const round = reader.uint32()
-      const starts = readStarts(reader, id === APPEND_WITH_VOTERS)
+      const starts = readEpochStarts(reader, id === APPEND_WITH_VOTERS)
       bytes = reader.rest()
-      const batches = batchesOf(bytes)
+      const batches = parseWireBatches(bytes)
       message = { kind, term, prev, commit, logStart, probe, round, starts, batches }
       break
     }
@@ -203,7 +203,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
         prev: position(reader),
         end: position(reader),
         logStart: offset(reader),
-        epochs: readStarts(reader, false),
+        epochs: readEpochStarts(reader, false),
       }
       break
     case 'install': {
@@ -217,7 +217,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
         begin,
         keep: position(reader),
         tombstonesRemovedBelow: offset(reader),
-        epochs: readStarts(reader, id === INSTALL_WITH_VOTERS),
+        epochs: readEpochStarts(reader, id === INSTALL_WITH_VOTERS),
         snapshot: snapshotPartOf(reader),
       }
       if (message.snapshot !== undefined) bytes = pieceOf(reader, message.snapshot)
@@ -238,7 +238,7 @@ export function decodeGroupMessage(reader: Reader): GroupMessage {
 }
 
 /** Throws ProtocolError. */
-export function batchesOf(bytes: Uint8Array): readonly WireBatch[] {
+export function parseWireBatches(bytes: Uint8Array): readonly WireBatch[] {
   let batches: WireBatch[] | undefined
   let at = 0
   let next = -1

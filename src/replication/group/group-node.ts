@@ -3,18 +3,18 @@
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { EntrySpace } from '../../peers/transport/frame-builder.ts'
-import type { FrameNotes } from '../../peers/transport/frames.ts'
+import type { FrameSendOptions } from '../../peers/transport/frames.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
 import type { Store, StoredLog } from '../../storage/store.ts'
 import type { CatchUpThrottle } from '../catch-up/catch-up-throttle.ts'
 import type { RaftConfiguration } from './descriptor.ts'
-import type { DiskReads } from '../catch-up/disk-reads.ts'
+import type { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupObserver } from '../observer.ts'
-import type { RemoteStarts } from '../catch-up/remote-starts.ts'
+import type { TieredStartVerifier } from '../catch-up/remote-starts.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 
 export interface GroupNode {
@@ -24,11 +24,11 @@ export interface GroupNode {
   readonly random: Random
   readonly timing: RaftTiming
   /** Schedules the catch-up reads that cannot be served from memory. */
-  readonly diskReads: DiskReads
+  readonly diskReads: CatchUpReadScheduler
   /** Limits concurrent snapshot transfers, because each is held in memory. */
   readonly installs: Limiter
   readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>
-  readonly remoteStarts: Pick<RemoteStarts, 'ask'>
+  readonly remoteStarts: Pick<TieredStartVerifier, 'ask'>
   readonly observer: GroupObserver | undefined
   isUp(node: NodeId): boolean
   /** Whether the node's build supports this feature level. */
@@ -38,7 +38,7 @@ export interface GroupNode {
   /** Whether the node is eligible to lead a new group. */
   mayLead(node: NodeId): boolean
   /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
-  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean
   /**
    * Reserves space in this turn's batched frame to the node. Undefined if the node cannot read such frames or the lane is full; then
    * use `send`.

@@ -9,14 +9,14 @@ import { VoterSet, voterSetProblem } from '../../base/voter-set.ts'
 import type { RaftEvent } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import type { Followers } from '../leader/followers.ts'
+import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 
 /** A change pauses appends until the new set holds the whole log, so its members must not be further behind than this. */
 const LAG_MS_MAX = 200
 
-export interface VoterStep {
+export interface TargetVoterSet {
   readonly voters: readonly Voter[]
   /** A later step has a higher id. */
   readonly id: number
@@ -33,7 +33,7 @@ export interface GroupPeersOptions {
   readonly node: Pick<GroupNode, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel'>
   readonly stored: Pick<StoredLog, 'epochs'>
   readonly raft: Raft<WireBatch>
-  readonly followers: Followers
+  readonly followers: FollowerTracker
   readonly step: (event: RaftEvent<WireBatch>) => void
   /** Called when a node is no longer a learner. */
   readonly forget: (learner: NodeId) => void
@@ -44,9 +44,9 @@ export class GroupPeers {
   /** The Raft core is notified when these peers go up or down. Notifying every group of every node would not scale. */
   readonly #tracked = new Set<NodeId>()
   /** Permanent learners, which apply whenever this replica leads. */
-  #standing: readonly Voter[] = []
+  #permanentLearners: readonly Voter[] = []
   /** The controller's current reassignment step. It and its learners are dropped when the leadership ends. */
-  #step: VoterStep | undefined
+  #step: TargetVoterSet | undefined
   #learners: readonly Voter[] = []
 
   constructor(options: GroupPeersOptions) {
@@ -90,12 +90,12 @@ export class GroupPeers {
   }
 
   setStandingLearners(learners: readonly Voter[]): void {
-    this.#standing = learners
+    this.#permanentLearners = learners
     this.#updateLearners()
   }
 
   /** Leader only. Sets the reassignment step for this epoch. A step that is older than the current one is ignored. */
-  setStep(step: VoterStep | undefined): void {
+  setStep(step: TargetVoterSet | undefined): void {
     if (step !== undefined && step.id < (this.#step?.id ?? 0)) return
     this.#step = step
     this.#updateLearners()
@@ -133,7 +133,7 @@ export class GroupPeers {
   #updateLearners(): void {
     const { node, raft, step, forget } = this.#options
     const wanted = new Map<NodeId, Voter>()
-    for (const one of [...(this.#step?.voters ?? []), ...this.#standing]) wanted.set(one.nodeId, one)
+    for (const one of [...(this.#step?.voters ?? []), ...this.#permanentLearners]) wanted.set(one.nodeId, one)
     wanted.delete(node.nodeId)
     const gone = this.#learners.filter(({ nodeId }) => !wanted.has(nodeId))
     const isSame = gone.length === 0 && wanted.size === this.#learners.length

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { Prng } from '../../env/sim/prng.ts'
 import type { AppendAck } from '../../raft/messages.ts'
-import { isSteadyAck } from '../batched/entry-codec.ts'
+import { isBatchableAck } from '../batched/entry-codec.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 
@@ -96,7 +96,7 @@ test('a follower sends the same acknowledgements as entries, unless an entry wou
   const ack = batched!.at(-1)!.message as AppendAck
   assert.deepEqual([ack.term, ack.durable], [asLeaderEpoch(2), at(2, 7)])
   for (const change of [{ suspect: true }, { begunBelow: asOffset(1) }, { durable: at(1, 6) }]) {
-    assert.ok(!isSteadyAck({ ...ack, ...change }))
+    assert.ok(!isBatchableAck({ ...ack, ...change }))
   }
 })
 

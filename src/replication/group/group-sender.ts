@@ -20,7 +20,7 @@ export class GroupSender {
   }
 
   sendControl(to: NodeId, message: Message): void {
-    if (message.kind === 'ack' && entry.isSteadyAck(message)) {
+    if (message.kind === 'ack' && entry.isBatchableAck(message)) {
       const space = this.#node.addEntry(to, 'control', entry.ackBytes(this.key))
       if (space !== undefined) return entry.putAck(space, this.key, message)
     }
@@ -30,7 +30,7 @@ export class GroupSender {
 
   /** Copies the batches into the batched frame. Returns false if it cannot, in which case the append needs an `AppendFrame`. */
   batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.BatchRun): boolean {
-    if (!entry.isSteadyAppend(plan, fields)) return false
+    if (!entry.isBatchableAppend(plan, fields)) return false
     const space = this.#node.addEntry(to, 'data', entry.appendBytes(this.key, run.bytes))
     if (space === undefined) return false
     entry.putAppend(space, this.key, fields, run)

@@ -203,11 +203,11 @@ test('R9: a suspect replica cannot guarantee that it did nothing in a higher ter
   const suspect = new LoneGroup({ suspect: true })
   suspect.takeTrace()
   suspect.append()
-  assert.equal(suspect.group.vouchedEpoch, undefined)
+  assert.equal(suspect.group.trustedEpoch, undefined)
   assert.deepEqual(suspect.takeTrace().slice(0, 2), ['save term 2, vote undefined, suspect', 'start epoch 2'])
   suspect.sync()
   suspect.receive(2, { kind: 'clear', term: term(2), at: at(2, 6), round: 1 })
-  assert.equal(suspect.group.vouchedEpoch, 2)
+  assert.equal(suspect.group.trustedEpoch, 2)
   assert.ok(suspect.trace.includes('term changed to 2'))
 })
 

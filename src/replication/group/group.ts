@@ -13,21 +13,21 @@ import { stampBatches } from '../../records/batch-header.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import { type SegmentRange, type StoredLog, StoreError } from '../../storage/store.ts'
 import type { CatchUp } from '../catch-up/catch-ups.ts'
-import { Followers } from '../leader/followers.ts'
-import { type GroupAppend, rejected } from './group-append.ts'
+import { FollowerTracker } from '../leader/followers.ts'
+import { type GroupAppendResult, rejectedGroupAppend } from './group-append.ts'
 import type { GroupMessage, WireBatch } from './group-codec.ts'
 import { GroupCatchUp } from './group-catch-up.ts'
-import { GroupClaims } from './group-claims.ts'
+import { LeadershipAnnouncer } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
 import { acceptanceEvents, lossReportOf } from '../loss/group-loss.ts'
 import type { GroupNode, GroupOptions } from './group-node.ts'
 import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
-import { healedByRelease, soundEnd } from '../loss/healing.ts'
+import { releasableDamageEnd, lastIntactPosition } from '../loss/healing.ts'
 import { IncomingInstall } from '../catch-up/incoming-install.ts'
 import { assertConsistent } from './storage-consistency.ts'
-import { LogChanges } from './log-changes.ts'
-import { LogStarts } from './log-starts.ts'
+import { LogOpApplier } from './log-changes.ts'
+import { LogStartTracker } from './log-starts.ts'
 import type { ReplicaReport } from '../loss/loss-verdicts.ts'
 import { Replicator } from '../leader/replicator.ts'
 import { canHealSuspect } from '../loss/spare.ts'
@@ -43,16 +43,16 @@ export class RaftGroup {
   readonly stored: StoredLog
   readonly peers: GroupPeers
   /** The followers' progress, meaningful only while this replica leads. */
-  readonly followers: Followers
+  readonly followers: FollowerTracker
   readonly #node: GroupNode
   readonly #listener: GroupListener
   readonly #raft: Raft<WireBatch>
   readonly #sender: GroupSender
   readonly #replicator: Replicator
   readonly #catchUp: GroupCatchUp
-  readonly #logStarts: LogStarts
-  readonly #changes: LogChanges
-  readonly #claims: GroupClaims
+  readonly #logStarts: LogStartTracker
+  readonly #changes: LogOpApplier
+  readonly #claims: LeadershipAnnouncer
   readonly #incoming: IncomingInstall
   /** True if this replica has lost the snapshot of the state below its log start. */
   #needsSnapshot = false
@@ -76,15 +76,15 @@ export class RaftGroup {
       mayLead: (peer) => node.mayLead(peer),
       nowMs: node.clock.monotonicMs(),
     })
-    this.#claims = new GroupClaims(this.id, node, this.vouchedEpoch)
-    this.#logStarts = new LogStarts({
+    this.#claims = new LeadershipAnnouncer(this.id, node, this.trustedEpoch)
+    this.#logStarts = new LogStartTracker({
       node,
       stored,
       group: this.id,
       onMajority: (own) => this.#raft.logStartOnMajority(own),
       onDurable: () => this.#onDurable(),
     })
-    const followers = new Followers({ node, stored, raft: this.#raft })
+    const followers = new FollowerTracker({ node, stored, raft: this.#raft })
     const parts = { node, group: this.id, stored, raft: this.#raft, followers }
     const again = (): void => node.markDirty(this)
     // Handle it as if the follower had sent `deferred`.
@@ -112,7 +112,7 @@ export class RaftGroup {
       refuse: (from, term) => this.#send(from, { kind: 'deferred', term }),
     })
     this.#listener = listenerOf(this)
-    this.#changes = new LogChanges({
+    this.#changes = new LogOpApplier({
       node,
       stored,
       listener: this.#listener,
@@ -121,13 +121,13 @@ export class RaftGroup {
       isClosed: () => this.#closed,
     })
     stored.onDurable(() => this.#onDurable())
-    stored.onDamage(() => this.#damaged())
+    stored.onDamage(() => this.#onDamage())
   }
 
   /** Starts the replica. Separate from the constructor, so that its owner has registered it before the first callback. */
   start(): void {
     // Handle damage that was found while the log was opened, before the listener existed.
-    if (this.stored.damage !== undefined) this.#damaged()
+    if (this.stored.damage !== undefined) this.#onDamage()
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
     if (this.isSoleVoter) this.tick()
     this.#node.deadlineMoved(this)
@@ -197,19 +197,19 @@ export class RaftGroup {
   }
 
   /** The term, or undefined if this replica is suspect and so cannot guarantee that it did nothing in a higher one. */
-  get vouchedEpoch(): LeaderEpoch | undefined {
+  get trustedEpoch(): LeaderEpoch | undefined {
     return this.#raft.suspect ? undefined : this.#raft.term
   }
 
   /** Sets whether the node's disk is healthy enough to campaign (law R8). */
   setFit(fit: boolean): void {
     this.#nodeFit = fit
-    this.#fitness()
+    this.#updateEligibility()
   }
 
   /** Called when the damaged range has been repaired from the leader (law R5). */
   healed(): void {
-    this.#fitness()
+    this.#updateEligibility()
     this.#onDurable()
     this.#node.markDirty(this)
   }
@@ -264,16 +264,16 @@ export class RaftGroup {
     if (!canStore(this.#node, this.stored, message, piece)) {
       this.#send(from, { kind: 'deferred', term: message.term })
     } else if (message.snapshot === undefined) {
-      this.#begin(from, message)
+      this.#applyInstall(from, message)
     } else {
       this.#incoming.receive(from, message, piece)
     }
   }
 
-  #begin(from: NodeId, message: InstallRequest): void {
+  #applyInstall(from: NodeId, message: InstallRequest): void {
     this.#stepMessage(from, message)
     if (this.#closed || this.#raft.term !== message.term) return
-    const to = healedByRelease(this.stored, message)
+    const to = releasableDamageEnd(this.stored, message)
     if (to === undefined) return
     const released = this.release(to)
     released.catch((error: unknown) => this.#node.failed(`the release of ${this.id}`, error))
@@ -281,9 +281,9 @@ export class RaftGroup {
 
   /** Applies an install whose snapshot is now durable. */
   #install(from: NodeId, message: InstallRequest): void {
-    this.#begin(from, message)
+    this.#applyInstall(from, message)
     this.#needsSnapshot = false
-    this.#fitness()
+    this.#updateEligibility()
     if (!this.#closed) this.#listener.onSnapshot()
   }
 
@@ -294,7 +294,7 @@ export class RaftGroup {
   needSnapshot(): boolean {
     if (this.isSoleVoter) return false
     this.#needsSnapshot = true
-    this.#fitness()
+    this.#updateEligibility()
     this.#node.heal(this)
     return true
   }
@@ -327,14 +327,14 @@ export class RaftGroup {
   // ── Leader operations ───────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Stamps complete, validated batches and appends them to the log. The listener is not notified, because it is the caller. */
-  append(batches: Uint8Array, expectedEpoch: LeaderEpoch | undefined): GroupAppend {
-    if (this.#closed || !this.#raft.acceptsAppends) return rejected('not-leader')
+  append(batches: Uint8Array, expectedEpoch: LeaderEpoch | undefined): GroupAppendResult {
+    if (this.#closed || !this.#raft.acceptsAppends) return rejectedGroupAppend('not-leader')
     const epoch = this.#raft.term
-    if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejected('fenced-epoch')
+    if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejectedGroupAppend('fenced-epoch')
     // Records that full followers cannot store would never commit, and would stop the next leader from applying retention.
     const priority = priorityOfAppend(this.stored.priority, batches)
     if (priority === 'records') {
-      if (this.#node.lacksSpace(this.voterSet)) return rejected('storage-full')
+      if (this.#node.lacksSpace(this.voterSet)) return rejectedGroupAppend('storage-full')
       this.#node.throttle.hasProduced = true
     }
     const baseOffset = this.stored.end.offset
@@ -343,7 +343,7 @@ export class RaftGroup {
     try {
       this.stored.append(batches, summary, JUST_CHECKED)
     } catch (error) {
-      if (error instanceof StoreError && error.code === 'storage-full') return rejected('storage-full')
+      if (error instanceof StoreError && error.code === 'storage-full') return rejectedGroupAppend('storage-full')
       throw error
     }
     const { end } = this.stored
@@ -360,7 +360,7 @@ export class RaftGroup {
     return this.#logStarts.wait(offset)
   }
 
-  /** See `LogChanges.release`. */
+  /** See `LogOpApplier.release`. */
   release(to: Offset): Promise<boolean> {
     return this.#changes.release(to)
   }
@@ -391,7 +391,7 @@ export class RaftGroup {
   close(): void {
     if (this.#closed) return
     this.#closed = true
-    this.#claims.lead(undefined)
+    this.#claims.publishLeadership(undefined)
     this.#replicator.forgetAll()
     this.#catchUp.forgetAll()
     this.#logStarts.fail()
@@ -406,7 +406,7 @@ export class RaftGroup {
 
   #onDurable(): void {
     const { durable, durableHardState } = this.stored
-    const log = this.#isDamaged ? soundEnd(this.stored) : durable
+    const log = this.#isDamaged ? lastIntactPosition(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
     this.#step({ kind: 'durable', log, logStart: this.#logStarts.durable, hardState, nowMs: this.#now() })
     // The leader's own sync counts as an acknowledgement, and may be the last one.
@@ -422,7 +422,7 @@ export class RaftGroup {
     const before = this.#raft.deadlineMs
     const effects = this.#raft.step(event)
     const { votersChanged, roleChanged } = effects
-    this.#carryOut(effects)
+    this.#applyEffects(effects)
     if (this.#raft.deadlineMs !== before) this.#node.deadlineMoved(this)
     this.#node.observer?.stepped(this)
     if (votersChanged) this.#votersChanged()
@@ -431,15 +431,15 @@ export class RaftGroup {
 
   #votersChanged(): void {
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
-    this.#fitness()
+    this.#updateEligibility()
     // Start the repair now, in case this replica was a sole voter with no source to repair from.
-    if (this.#isDamaged) this.#damaged()
+    if (this.#isDamaged) this.#onDamage()
   }
 
-  #carryOut(effects: Effects<WireBatch>): void {
+  #applyEffects(effects: Effects<WireBatch>): void {
     if (effects.hardState !== undefined) {
       this.stored.saveHardState(effects.hardState)
-      this.#claims.vouch(this.vouchedEpoch)
+      this.#claims.publishEpoch(this.trustedEpoch)
     }
     for (const op of effects.log) this.#changes.apply(op)
     assertConsistent(this.stored, this.#raft, effects.committed)
@@ -457,14 +457,14 @@ export class RaftGroup {
     return this.stored.damage !== undefined && !this.isSoleVoter
   }
 
-  #damaged(): void {
+  #onDamage(): void {
     if (this.#closed) return
-    this.#fitness()
+    this.#updateEligibility()
     this.#onDurable()
     this.#node.heal(this)
   }
 
-  #fitness(): void {
+  #updateEligibility(): void {
     // A sole voter leads even if its node is stopping or its disk is slow, because no other replica can.
     const nodeFit = this.#nodeFit || this.isSoleVoter
     this.#step({ kind: 'fitness', fit: nodeFit && !this.#isDamaged && !this.#needsSnapshot })
@@ -473,7 +473,7 @@ export class RaftGroup {
   #roleChanged(): void {
     const raft = this.#raft
     const leads = raft.role === 'leader' ? raft.term : undefined
-    if (this.#claims.lead(leads)) {
+    if (this.#claims.publishLeadership(leads)) {
       if (leads !== undefined) {
         this.followers.elected()
       } else {

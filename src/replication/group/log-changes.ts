@@ -9,24 +9,24 @@ import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupNode } from './group-node.ts'
-import type { LogStarts } from './log-starts.ts'
+import type { LogStartTracker } from './log-starts.ts'
 
 const REPLICATED = { replicated: true }
 
-export interface LogChangesOptions {
+export interface LogOpApplierOptions {
   readonly node: Pick<GroupNode, 'failed' | 'store'>
   readonly stored: StoredLog
   readonly listener: GroupListener
-  readonly logStarts: LogStarts
+  readonly logStarts: LogStartTracker
   readonly commit: () => Position
   /** Whether the replica has been closed. */
   readonly isClosed: () => boolean
 }
 
-export class LogChanges {
-  readonly #options: LogChangesOptions
+export class LogOpApplier {
+  readonly #options: LogOpApplierOptions
 
-  constructor(options: LogChangesOptions) {
+  constructor(options: LogOpApplierOptions) {
     this.#options = options
   }
 

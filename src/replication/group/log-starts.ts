@@ -4,7 +4,7 @@ import type { LogId, Offset } from '../../base/brand.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { GroupNode } from './group-node.ts'
 
-export interface LogStartsOptions {
+export interface LogStartTrackerOptions {
   readonly node: Pick<GroupNode, 'store' | 'failed'>
   readonly group: LogId
   readonly stored: Pick<StoredLog, 'logStart'>
@@ -14,17 +14,17 @@ export interface LogStartsOptions {
   readonly onDurable: () => void
 }
 
-interface Waiting {
+interface LogStartWaiter {
   readonly offset: Offset
   readonly settle: (reached: boolean) => void
 }
 
-export class LogStarts {
-  readonly #options: LogStartsOptions
+export class LogStartTracker {
+  readonly #options: LogStartTrackerOptions
   #durable: Offset
-  #waiting: Waiting[] = []
+  #waiting: LogStartWaiter[] = []
 
-  constructor(options: LogStartsOptions) {
+  constructor(options: LogStartTrackerOptions) {
     this.#options = options
     this.#durable = options.stored.logStart
   }

@@ -1,7 +1,7 @@
 // A replica accepts transactional batches, and snapshots that describe them, only if its build and its data directory have the
 // feature level. A directory's level lags the metadata, and an older build that opened it would expose aborted records.
 
-import { isOfTransactionAt } from '../../records/markers.ts'
+import { isTransactionalOrControlAt } from '../../records/markers.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from './group-codec.ts'
 
@@ -14,5 +14,5 @@ export function isTransactionalSnapshot({ priority }: Pick<StoredLog, 'priority'
 }
 
 export function hasTransactionalWireBatch(batches: readonly WireBatch[]): boolean {
-  return batches.some(({ within, at }) => isOfTransactionAt(within, at))
+  return batches.some(({ within, at }) => isTransactionalOrControlAt(within, at))
 }

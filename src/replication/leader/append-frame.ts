@@ -26,7 +26,7 @@ export class AppendFrame {
   readonly #crc: number
   readonly #release: (() => void) | undefined
   /** A reference count: one for the creator until `close`, plus one for each connection that has not consumed the frame yet. */
-  #users = 1
+  #refCount = 1
 
   constructor(
     of: { readonly node: GroupNode; readonly group: LogId; readonly raft: Raft<WireBatch> },
@@ -70,12 +70,12 @@ export class AppendFrame {
   sendTo(follower: NodeId): boolean {
     const onTaken = this.#release && this.close
     const isQueued = this.#node.send(follower, 'data', this.#chunks, { crc: this.#crc, onTaken })
-    if (isQueued) this.#users++
+    if (isQueued) this.#refCount++
     return isQueued
   }
 
   /** Drops one reference. The batches' memory is released once the last connection has consumed them. */
   readonly close = (): void => {
-    if (--this.#users === 0) this.#release?.()
+    if (--this.#refCount === 0) this.#release?.()
   }
 }

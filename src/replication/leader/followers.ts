@@ -9,19 +9,19 @@ import type { WireBatch } from '../group/group-codec.ts'
 import type { GroupNode } from '../group/group-node.ts'
 import { FollowerLags, inSyncCountOf } from './in-sync.ts'
 
-export interface FollowersOptions {
+export interface FollowerTrackerOptions {
   readonly node: Pick<GroupNode, 'clock' | 'isUp'>
   readonly stored: Pick<StoredLog, 'durable'>
   readonly raft: Raft<WireBatch>
 }
 
-export class Followers {
-  readonly #node: FollowersOptions['node']
-  readonly #stored: FollowersOptions['stored']
+export class FollowerTracker {
+  readonly #node: FollowerTrackerOptions['node']
+  readonly #stored: FollowerTrackerOptions['stored']
   readonly #raft: Raft<WireBatch>
   #lags: FollowerLags
 
-  constructor({ node, stored, raft }: FollowersOptions) {
+  constructor({ node, stored, raft }: FollowerTrackerOptions) {
     this.#node = node
     this.#stored = stored
     this.#raft = raft

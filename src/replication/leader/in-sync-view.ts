@@ -78,13 +78,13 @@ export class InSyncView {
     }
     if (sameLagging(lagging, this.#lagging)) return false
     this.#lagging = lagging
-    for (const node of peers()) this.#say(node)
+    for (const node of peers()) this.#sendLagging(node)
     return true
   }
 
   /** Reports at once, because a peer is not listed as lagging while it is down and must not consider itself in sync on its return. */
   peerUp(peer: NodeId): void {
-    if (!this.#broadcastChanges()) this.#say(peer)
+    if (!this.#broadcastChanges()) this.#sendLagging(peer)
   }
 
   peerDown(peer: NodeId): void {
@@ -100,7 +100,7 @@ export class InSyncView {
     this.#watching?.cancel()
   }
 
-  #say(to: NodeId): void {
+  #sendLagging(to: NodeId): void {
     const writer = new Writer(64)
     writer.int8(FrameKind.LAGGING)
     encodeLagging(writer, this.#lagging)

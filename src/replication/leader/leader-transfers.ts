@@ -59,9 +59,9 @@ export interface TransferNode {
 const WATCH_MS = 10
 /** A target must have been caught up this recently, so that it can catch up again at once. */
 const BEHIND_MS_MAX = 1_000
-const AT_ONCE_MAX = 64
+const CONCURRENT_TRANSFERS_MAX = 64
 
-interface Moving {
+interface PendingTransfer {
   readonly group: RaftGroup
   readonly to: NodeId
   readonly epoch: LeaderEpoch
@@ -72,7 +72,7 @@ interface Moving {
 
 export class LeaderTransfers {
   readonly #node: TransferNode
-  readonly #moving = new Map<LogId, Moving>()
+  readonly #pending = new Map<LogId, PendingTransfer>()
   /** Targets to which a transfer has timed out. They are tried last, since they may have a problem that this node cannot see. */
   readonly #declined = new WeakMap<RaftGroup, Set<NodeId>>()
   #watching: Timer | undefined
@@ -80,14 +80,14 @@ export class LeaderTransfers {
 
   constructor(node: TransferNode) {
     this.#node = node
-    TRANSFER_RPC.serve(node.calls, ({ id, to }) => this.#here(id, to))
+    TRANSFER_RPC.serve(node.calls, ({ id, to }) => this.#transferLocal(id, to))
   }
 
   /** Transfers the group's leadership, whichever node has it. Resolves within a few seconds, when the target leads or clearly will not. */
   async transfer(id: LogId, to: NodeId): Promise<TransferOutcome> {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return 'not-leader'
-    if (leader === this.#node.nodeId) return this.#here(id, to)
+    if (leader === this.#node.nodeId) return this.#transferLocal(id, to)
     if (leader === to) return 'done'
     const waitMs = 2 * this.#node.timing.transferMs
     return (await TRANSFER_RPC.tryCall(this.#node.calls, leader, { id, to }, waitMs)) ?? 'timed-out'
@@ -104,17 +104,17 @@ export class LeaderTransfers {
     const moveEach = async (): Promise<void> => {
       for (const group of queue) {
         const to = this.#nowMs < untilMs ? this.targetOf(group, allowed) : undefined
-        if (to !== undefined) await this.#here(group.id, to)
+        if (to !== undefined) await this.#transferLocal(group.id, to)
       }
     }
-    const moves = Array.from({ length: AT_ONCE_MAX }, moveEach)
+    const moves = Array.from({ length: CONCURRENT_TRANSFERS_MAX }, moveEach)
     await raceTimeout(this.#node.timers, Promise.all(moves), withinMs)
   }
 
   /** Starts a transfer of one group's leadership if there is a target, without waiting for the outcome. */
   moveAway(group: RaftGroup): void {
     const to = this.targetOf(group, () => true)
-    if (to !== undefined) void this.#here(group.id, to)
+    if (to !== undefined) void this.#transferLocal(group.id, to)
   }
 
   /**
@@ -140,8 +140,8 @@ export class LeaderTransfers {
   close(): void {
     this.#closed = true
     this.#watching?.cancel()
-    for (const { settle } of this.#moving.values()) settle('timed-out')
-    this.#moving.clear()
+    for (const { settle } of this.#pending.values()) settle('timed-out')
+    this.#pending.clear()
   }
 
   /** Always false on a follower, because only a leader tracks who is caught up. */
@@ -150,11 +150,11 @@ export class LeaderTransfers {
     return isVoter && this.#node.isLeaderEligible(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
   }
 
-  async #here(id: LogId, to: NodeId): Promise<TransferOutcome> {
-    const under = this.#moving.get(id)
+  async #transferLocal(id: LogId, to: NodeId): Promise<TransferOutcome> {
+    const under = this.#pending.get(id)
     if (under !== undefined) {
       const outcome = await under.promise
-      return under.to === to ? outcome : this.#here(id, to)
+      return under.to === to ? outcome : this.#transferLocal(id, to)
     }
     const group = this.#node.get(id)
     if (this.#closed || group?.raft.role !== 'leader') return 'not-leader'
@@ -164,7 +164,7 @@ export class LeaderTransfers {
     group.transfer(to)
     const { promise, resolve } = Promise.withResolvers<TransferOutcome>()
     const untilMs = this.#nowMs + this.#node.timing.transferMs + 10 * WATCH_MS
-    this.#moving.set(id, { group, to, epoch, untilMs, promise, settle: resolve })
+    this.#pending.set(id, { group, to, epoch, untilMs, promise, settle: resolve })
     this.#watch()
     return promise
   }
@@ -176,18 +176,18 @@ export class LeaderTransfers {
   #watch(): void {
     this.#watching ??= this.#node.timers.after(WATCH_MS, () => {
       this.#watching = undefined
-      for (const [id, moving] of this.#moving) {
+      for (const [id, moving] of this.#pending) {
         const outcome = this.#outcomeOf(id, moving)
         if (outcome === undefined) continue
-        this.#moving.delete(id)
+        this.#pending.delete(id)
         this.#remember(moving, outcome)
         moving.settle(outcome)
       }
-      if (this.#moving.size > 0) this.#watch()
+      if (this.#pending.size > 0) this.#watch()
     })
   }
 
-  #remember({ group, to }: Moving, outcome: TransferOutcome): void {
+  #remember({ group, to }: PendingTransfer, outcome: TransferOutcome): void {
     if (outcome !== 'timed-out') {
       this.#declined.delete(group)
       return
@@ -196,7 +196,7 @@ export class LeaderTransfers {
     this.#declined.set(group, declined.add(to))
   }
 
-  #outcomeOf(id: LogId, { group, to, epoch, untilMs }: Moving): TransferOutcome | undefined {
+  #outcomeOf(id: LogId, { group, to, epoch, untilMs }: PendingTransfer): TransferOutcome | undefined {
     if (this.#node.get(id) !== group) return 'not-leader'
     const { raft } = group
     // The leader cancelled the transfer because the target went down or took too long, or it was re-elected.

@@ -3,7 +3,7 @@
 import type { LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
-import { NOTHING } from '../../raft/durability.ts'
+import { EMPTY_LOG_POSITION } from '../../raft/durability.ts'
 import { Level } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
@@ -36,7 +36,7 @@ const quorumDescription = json.object({
 export type QuorumVoter = json.Infer<typeof quorumVoter>
 export type QuorumDescription = json.Infer<typeof quorumDescription>
 
-const ANSWER_MS_MAX = 5_000
+const RPC_TIMEOUT_MS = 5_000
 const VERSION = 1
 
 /** The request is the group's id in UTF-8. `quorum` is null if the node does not lead the group. */
@@ -54,18 +54,18 @@ export class QuorumDescriptions {
 
   constructor(node: QuorumNode) {
     this.#node = node
-    QUORUM_RPC.serve(node.calls, (id) => ({ version: VERSION, quorum: this.#here(id) ?? null }))
+    QUORUM_RPC.serve(node.calls, (id) => ({ version: VERSION, quorum: this.#describeLocal(id) ?? null }))
   }
 
   /** Returns undefined if no leader is known or the leader does not respond. */
   async describe(id: LogId): Promise<QuorumDescription | undefined> {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return undefined
-    if (leader === this.#node.nodeId) return this.#here(id)
-    return (await QUORUM_RPC.tryCall(this.#node.calls, leader, id, ANSWER_MS_MAX))?.quorum ?? undefined
+    if (leader === this.#node.nodeId) return this.#describeLocal(id)
+    return (await QUORUM_RPC.tryCall(this.#node.calls, leader, id, RPC_TIMEOUT_MS))?.quorum ?? undefined
   }
 
-  #here(id: LogId): QuorumDescription | undefined {
+  #describeLocal(id: LogId): QuorumDescription | undefined {
     const group = this.#node.get(id)
     if (group?.raft.role !== 'leader') return undefined
     const { learners } = group.peers
@@ -90,7 +90,7 @@ export class QuorumDescriptions {
       return { logEnd: group.raft.end.offset, lastHeardMs: nowMs, caughtUpMs: nowMs }
     }
     const progress = group.raft.followers.get(node)
-    const acknowledged = progress !== undefined && comparePositions(progress.match, NOTHING) > 0
+    const acknowledged = progress !== undefined && comparePositions(progress.match, EMPTY_LOG_POSITION) > 0
     const logEnd: Offset | -1 = acknowledged ? progress.match.offset : -1
     const caughtUpMs = group.followers.caughtUpMs(node)
     return {

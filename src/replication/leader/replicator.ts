@@ -9,7 +9,7 @@ import type { StoredBytes, StoredLog } from '../../storage/store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { AppendFrame, type AppendPlan } from './append-frame.ts'
 import { FreshBatches } from '../batched/fresh-batches.ts'
-import type { Permit } from '../catch-up/catch-up-throttle.ts'
+import type { CatchUpPermit } from '../catch-up/catch-up-throttle.ts'
 import type { GroupCatchUp } from '../group/group-catch-up.ts'
 import type { WireBatch } from '../group/group-codec.ts'
 import type { GroupNode } from '../group/group-node.ts'
@@ -51,7 +51,7 @@ export class Replicator {
   readonly #raft: Raft<WireBatch>
   readonly #sender: GroupSender
   readonly #catchUp: GroupCatchUp
-  readonly #again: () => void
+  readonly #schedulePump: () => void
   readonly #commitWaits: (() => void) | undefined
   readonly #defer: (to: NodeId) => void
   readonly #installs: OutgoingInstalls
@@ -68,7 +68,7 @@ export class Replicator {
     this.#raft = options.raft
     this.#sender = options.sender
     this.#catchUp = options.catchUp
-    this.#again = options.again
+    this.#schedulePump = options.again
     this.#commitWaits = options.commitWaits
     this.#defer = options.defer
     this.#installs = new OutgoingInstalls({ ...options, ready: options.again })
@@ -85,7 +85,7 @@ export class Replicator {
     // Only a `pump` frees the fresh batches, even if every follower is down.
     const commitWaits = this.#fresh === undefined ? this.#commitDelay : undefined
     if (commitWaits !== undefined && this.#raft.hasSentAllButCommit) commitWaits()
-    else this.#again()
+    else this.#schedulePump()
   }
 
   pump(): void {
@@ -96,7 +96,7 @@ export class Replicator {
   sendCommitsPromptly(): void {
     if (this.#promptEpoch === this.#raft.term) return
     this.#promptEpoch = this.#raft.term
-    this.#again()
+    this.#schedulePump()
   }
 
   get #commitDelay(): (() => void) | undefined {
@@ -135,7 +135,7 @@ export class Replicator {
   /** Sends this replica's snapshot to a follower that lost its own. The follower keeps its log. */
   sendSnapshot(node: NodeId): void {
     this.#peer(node).snapshotAsked = true
-    this.#again()
+    this.#schedulePump()
   }
 
   #pumpTo(node: NodeId, commitWaits: (() => void) | undefined): void {
@@ -179,7 +179,7 @@ export class Replicator {
    * send.
    */
   #sendBatched(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
-    const fresh = this.#fresh?.carryOut(plan) === true ? this.#fresh : undefined
+    const fresh = this.#fresh?.canServe(plan) === true ? this.#fresh : undefined
     if (fresh === undefined && plan.from < plan.below) return false
     const run = fresh ?? { from: plan.from, chunks: [], bytes: 0 }
     if (!this.#sender.batchAppend(node, plan, this.#raft.appendFields, run)) return false
@@ -188,7 +188,7 @@ export class Replicator {
     return true
   }
 
-  #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan, permit: Permit | undefined): boolean {
+  #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan, permit: CatchUpPermit | undefined): boolean {
     const made = this.#frames.find((frame) => frame.carriesOut(plan))
     if (made !== undefined) return this.#sendAppend(node, made, permit)
     const { from, below } = plan
@@ -218,7 +218,7 @@ export class Replicator {
   #readDone(
     node: NodeId,
     peer: Peer,
-    { plan, permit }: { readonly plan: AppendPlan; readonly permit: Permit | undefined },
+    { plan, permit }: { readonly plan: AppendPlan; readonly permit: CatchUpPermit | undefined },
     bytes: StoredBytes,
   ): void {
     peer.reading = false
@@ -235,12 +235,12 @@ export class Replicator {
   }
 
   /** A log that is closing needs no handling here, and storage reports damage itself. */
-  #readFailed(peer: Peer, permit: Permit | undefined, error: unknown): void {
+  #readFailed(peer: Peer, permit: CatchUpPermit | undefined, error: unknown): void {
     peer.reading = false
     permit?.release()
     if (!(error instanceof StoreError)) this.#node.failed(`a read of ${this.#group}`, error)
     // The local start has passed the follower during the read, so the core will plan an install.
-    if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#again()
+    if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#schedulePump()
   }
 
   /** Other followers may share the frame until this `pump` ends. */
@@ -255,7 +255,7 @@ export class Replicator {
     while (this.#frames.length > 0) this.#frames.pop()?.close()
   }
 
-  #sendAppend(node: NodeId, frame: AppendFrame, permit: Permit | undefined): boolean {
+  #sendAppend(node: NodeId, frame: AppendFrame, permit: CatchUpPermit | undefined): boolean {
     const isReadable = frame.isReadableBy(node)
     if (!isReadable || !frame.sendTo(node)) {
       permit?.release()

@@ -1,14 +1,14 @@
 // The appends that were sent to one follower and are not durable there yet, oldest first.
 
 import { comparePositions, type Position } from '../../base/position.ts'
-import type { Permit } from '../catch-up/catch-up-throttle.ts'
+import type { CatchUpPermit } from '../catch-up/catch-up-throttle.ts'
 
 const WINDOW_BYTES_MAX = 8 << 20
 
 interface InFlight {
   readonly upTo: Position
   readonly bytes: number
-  readonly permit: Permit | undefined
+  readonly permit: CatchUpPermit | undefined
   next: InFlight | undefined
 }
 
@@ -21,7 +21,7 @@ export class SendWindow {
     return this.#bytes >= WINDOW_BYTES_MAX
   }
 
-  add(upTo: Position, bytes: number, permit: Permit | undefined): void {
+  add(upTo: Position, bytes: number, permit: CatchUpPermit | undefined): void {
     const sent: InFlight = { upTo, bytes, permit, next: undefined }
     if (this.#newest === undefined) this.#oldest = sent
     else this.#newest.next = sent

@@ -3,7 +3,7 @@
 import type { LeaderEpoch } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { eventsOfLoss, lossStateOf } from '../../raft/accepted-loss.ts'
+import { acceptLossEvents, lossStateOf } from '../../raft/accepted-loss.ts'
 import type { RaftEvent } from '../../raft/events.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { WireBatch } from '../group/group-codec.ts'
@@ -27,6 +27,6 @@ export function acceptanceEvents(
 ): readonly RaftEvent<WireBatch>[] {
   const alone = [{ nodeId, directoryId: store.directoryId }]
   const configured = voters && { voters: new VoterSet(voters.length > 0 ? voters : alone) }
-  const events = eventsOfLoss(raft, stored, { term, nowMs: clock.monotonicMs(), ...configured })
+  const events = acceptLossEvents(raft, stored, { term, nowMs: clock.monotonicMs(), ...configured })
   return events as readonly RaftEvent<WireBatch>[]
 }

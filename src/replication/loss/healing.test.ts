@@ -10,7 +10,7 @@ import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { StoreError } from '../../storage/store.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
-import { healedByRelease, Healing } from './healing.ts'
+import { releasableDamageEnd, ReplicaRepairer } from './healing.ts'
 import { CallMethod } from '../../peers/methods.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
@@ -21,7 +21,7 @@ const HEAD_BYTES = 9
 /** One node with one replica that may be damaged. Its leader is reached through `call`. */
 class Ward {
   readonly group: LoneGroup
-  readonly healing: Healing
+  readonly healing: ReplicaRepairer
   /** The replica that the node has under the group's id. */
   present: LoneGroup | undefined
   /** The requests sent, as `from to` and the node asked. */
@@ -41,7 +41,7 @@ class Ward {
     this.group = group
     this.present = group
 
-    this.healing = new Healing({
+    this.healing = new ReplicaRepairer({
       env: { timers: this.time, log: this.log },
       calls: {
         handle: (method, handler) => void this.handlers.set(method, handler),
@@ -393,13 +393,13 @@ test("a release repairs damage only below a leader's local start that is above i
   const epochs = [{ epoch: asLeaderEpoch(1), start: asOffset(0) }]
   const leader = { logStart: asOffset(1), begin: asOffset(5), epochs }
   const log = { damage: { from: asOffset(2), to: asOffset(4) }, epochs: new EpochTable(epochs), end: at(1, 6) }
-  assert.equal(healedByRelease(log, leader), 4)
-  assert.equal(healedByRelease(log, { ...leader, begin: asOffset(3) }), 3)
-  assert.equal(healedByRelease(log, { ...leader, begin: asOffset(2) }), undefined)
-  assert.equal(healedByRelease(log, { ...leader, logStart: asOffset(5) }), undefined)
+  assert.equal(releasableDamageEnd(log, leader), 4)
+  assert.equal(releasableDamageEnd(log, { ...leader, begin: asOffset(3) }), 3)
+  assert.equal(releasableDamageEnd(log, { ...leader, begin: asOffset(2) }), undefined)
+  assert.equal(releasableDamageEnd(log, { ...leader, logStart: asOffset(5) }), undefined)
   const other = [...epochs, { epoch: asLeaderEpoch(2), start: asOffset(3) }]
-  assert.equal(healedByRelease(log, { ...leader, epochs: other }), undefined)
-  assert.equal(healedByRelease({ ...log, damage: undefined }, leader), undefined)
+  assert.equal(releasableDamageEnd(log, { ...leader, epochs: other }), undefined)
+  assert.equal(releasableDamageEnd({ ...log, damage: undefined }, leader), undefined)
 })
 
 test('a snapshot is sent to the voter that asks for it', async () => {

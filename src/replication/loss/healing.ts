@@ -24,10 +24,10 @@ import type { Reader } from '../../protocol/reader.ts'
 import type { Writer } from '../../protocol/writer.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { type LogRange, readGroupId, readLogRange, writeLogRange } from '../group/group-id.ts'
-import { canSpare } from './spare.ts'
+import { canSpareReplica } from './spare.ts'
 
 /** The size limit of one response, which always has at least one batch. It is small because it shares the control lane with heartbeats. */
-const ANSWER_BYTES_MAX = 256 * 1024
+const RESPONSE_BYTES_MAX = 256 * 1024
 const CALL_MS_MAX = 5_000
 const RETRY_MS = 500
 /** The most replicas that one node repairs concurrently. */
@@ -38,7 +38,7 @@ export const FETCH_RANGE_RPC = defineRpc({
   name: 'FETCH_RANGE',
   since: Level.FIRST,
   request: binaryBody(readRange, writeLogRange),
-  response: binaryBody(readAnswer, writeAnswer),
+  response: binaryBody(readFetchRangeResponse, writeFetchRangeResponse),
 })
 
 /** Asks the leader for its snapshot, because the caller's replica has lost its own. The snapshot arrives as an install. */
@@ -49,7 +49,7 @@ export const SNAPSHOT_RPC = defineRpc({
   response: emptyBody,
 })
 
-export interface HealingOptions {
+export interface ReplicaRepairerOptions {
   readonly env: Pick<Env, 'timers'> & { readonly log?: Logger }
   readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
@@ -58,7 +58,7 @@ export interface HealingOptions {
 }
 
 /** The highest position that a log may acknowledge: its durable end, or the last position before any damage. */
-export function soundEnd({ damage, durable, epochs }: StoredLog): Position {
+export function lastIntactPosition({ damage, durable, epochs }: StoredLog): Position {
   if (damage === undefined || damage.from >= durable.offset) return durable
   return { epoch: epochs.epochAt(asOffset(damage.from - 1)), offset: damage.from }
 }
@@ -67,7 +67,7 @@ export function soundEnd({ damage, durable, epochs }: StoredLog): Position {
  * Returns the offset up to which a damaged replica can release its records instead of repairing them, or undefined. That applies to
  * damage below the leader's local start, which tiered storage covers, provided that both logs agree there.
  */
-export function healedByRelease(
+export function releasableDamageEnd(
   { damage, epochs, end }: Pick<StoredLog, 'damage' | 'epochs' | 'end'>,
   { logStart, begin, epochs: leaders }: Pick<InstallRequest, 'logStart' | 'begin' | 'epochs'>,
 ): Offset | undefined {
@@ -78,14 +78,14 @@ export function healedByRelease(
 }
 
 /** Repairs the damaged replicas of one node, and serves its peers' repair requests. */
-export class Healing {
-  readonly #options: HealingOptions
+export class ReplicaRepairer {
+  readonly #options: ReplicaRepairerOptions
   readonly #limiter = new Limiter(HEALING_MAX)
   /** The replicas that are being repaired or are waiting for repair. */
-  readonly #sick = new Set<RaftGroup>()
+  readonly #damaged = new Set<RaftGroup>()
   readonly #closing = new AbortController()
 
-  constructor(options: HealingOptions) {
+  constructor(options: ReplicaRepairerOptions) {
     this.#options = options
     FETCH_RANGE_RPC.serve(options.calls, (range, from) => this.#serve(from, range))
     SNAPSHOT_RPC.serve(options.calls, (id, from) => {
@@ -96,7 +96,7 @@ export class Healing {
 
   /** Starts repairing a damaged replica, and retries until it succeeds. Only logs an error for a sole voter. Idempotent. */
   heal(group: RaftGroup): void {
-    if (this.#closing.signal.aborted || this.#sick.has(group)) return
+    if (this.#closing.signal.aborted || this.#damaged.has(group)) return
     const { id, stored } = group
     const { log } = this.#options.env
     const range = { event: 'damage', log: id, from: stored.damage?.from, to: stored.damage?.to }
@@ -104,36 +104,36 @@ export class Healing {
       log?.error('the only replica of a partition has corrupt data', range)
       return
     }
-    this.#sick.add(group)
+    this.#damaged.add(group)
     log?.error('a replica has corrupt data, which will be fetched again', range)
     void this.#healAll(group)
   }
 
   close(): void {
     this.#closing.abort()
-    this.#sick.clear()
+    this.#damaged.clear()
   }
 
   async #healAll(group: RaftGroup): Promise<void> {
     const { stored } = group
-    while (this.#isSick(group) && (stored.damage !== undefined || group.needsSnapshot)) {
+    while (this.#isUnderRepair(group) && (stored.damage !== undefined || group.needsSnapshot)) {
       this.#options.handOver(group)
       const leader = group.raft.leader
       const elsewhere = leader !== undefined && group.raft.role !== 'leader'
-      const lacksSnapshot = group.needsSnapshot || isPassedBy(group)
+      const lacksSnapshot = group.needsSnapshot || hasLogStartPassedDamage(group)
       if (elsewhere && lacksSnapshot) await this.#askForSnapshot(group, leader)
       const further = elsewhere && (await this.#limited(() => this.#fetchRange(group, leader)))
       if (!further || group.needsSnapshot) await sleepFor(this.#options.env.timers, RETRY_MS, this.#closing.signal)
     }
-    const isWhole = this.#isSick(group)
-    this.#sick.delete(group)
+    const isWhole = this.#isUnderRepair(group)
+    this.#damaged.delete(group)
     if (!isWhole) return
     this.#options.env.log?.info('a damaged replica was repaired', { event: 'damage', log: group.id })
     group.healed()
   }
 
-  #isSick(group: RaftGroup): boolean {
-    return this.#sick.has(group) && this.#options.groupOf(group.id) === group
+  #isUnderRepair(group: RaftGroup): boolean {
+    return this.#damaged.has(group) && this.#options.groupOf(group.id) === group
   }
 
   #limited<T>(run: () => Promise<T>): Promise<T> {
@@ -158,9 +158,9 @@ export class Healing {
         const range = { log: group.id, from, to: damage.to }
         const answer = await FETCH_RANGE_RPC.call(this.#options.calls, leader, range, CALL_MS_MAX)
         const { tombstonesRemovedBelow, spared, elsewhere, bytes } = answer
-        if (!this.#isSick(group)) return false
+        if (!this.#isUnderRepair(group)) return false
         if (elsewhere) {
-          // The leader's install reports its local start (`healedByRelease`).
+          // The leader's install reports its local start (`releasableDamageEnd`).
           await this.#askForSnapshot(group, leader)
           return false
         }
@@ -197,13 +197,13 @@ export class Healing {
   }
 
   /** Serves a repair request. The response has no bytes unless this replica leads and can read the range intact. */
-  async #serve(from: NodeId, range: LogRange): Promise<Answer> {
+  async #serve(from: NodeId, range: LogRange): Promise<FetchRangeResponse> {
     const bytes = await this.#read(range)
     const group = this.#options.groupOf(range.log)
     // Take this value after the read, because tombstones removed during the read may be missing from its result.
     const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
-    const spared = group !== undefined && canSpare(group, from)
-    const elsewhere = group !== undefined && group.raft.role === 'leader' && isElsewhere(group, range.from)
+    const spared = group !== undefined && canSpareReplica(group, from)
+    const elsewhere = group !== undefined && group.raft.role === 'leader' && isReleasedRange(group, range.from)
     return { tombstonesRemovedBelow, spared, elsewhere, bytes }
   }
 
@@ -213,7 +213,7 @@ export class Healing {
     const { stored } = group
     if (to > stored.end.offset) return NOTHING
     try {
-      const { chunks } = await stored.read({ from, below: to, maxBytes: ANSWER_BYTES_MAX })
+      const { chunks } = await stored.read({ from, below: to, maxBytes: RESPONSE_BYTES_MAX })
       return Buffer.concat(chunks)
     } catch (error) {
       if (error instanceof StoreError) return NOTHING
@@ -227,15 +227,15 @@ export class Healing {
  * cannot follow either, because that needs a snapshot, which cannot be built from damaged records. The leader's snapshot is used
  * instead.
  */
-function isPassedBy({ raft, stored }: RaftGroup): boolean {
+function hasLogStartPassedDamage({ raft, stored }: RaftGroup): boolean {
   const { damage, logStart } = stored
   return damage !== undefined && raft.logStart > logStart && raft.logStart > damage.from
 }
 
-const isElsewhere = ({ stored: { logStart, localStart } }: RaftGroup, from: Offset): boolean =>
+const isReleasedRange = ({ stored: { logStart, localStart } }: RaftGroup, from: Offset): boolean =>
   localStart > logStart && from < localStart
 
-interface Answer {
+interface FetchRangeResponse {
   readonly tombstonesRemovedBelow: Offset
   /** True if the requesting replica may discard its log, because all other voters are intact. */
   readonly spared: boolean
@@ -249,13 +249,16 @@ interface Answer {
 const SPARED = 1
 const ELSEWHERE = 2
 
-function writeAnswer(writer: Writer, { tombstonesRemovedBelow, spared, elsewhere, bytes }: Answer): void {
+function writeFetchRangeResponse(
+  writer: Writer,
+  { tombstonesRemovedBelow, spared, elsewhere, bytes }: FetchRangeResponse,
+): void {
   writer.int64(tombstonesRemovedBelow)
   writer.int8((spared ? SPARED : 0) | (elsewhere ? ELSEWHERE : 0))
   writer.bytes(bytes)
 }
 
-function readAnswer(reader: Reader): Answer {
+function readFetchRangeResponse(reader: Reader): FetchRangeResponse {
   const tombstonesRemovedBelow = asOffset(reader.int64())
   const said = reader.uint8()
   const [spared, elsewhere] = [(said & SPARED) > 0, (said & ELSEWHERE) > 0]

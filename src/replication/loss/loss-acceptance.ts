@@ -20,10 +20,16 @@ import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
 import type { Formation } from '../../peers/formation.ts'
 import type { RaftGroup } from '../group/group.ts'
-import { type GroupVerdict, judgeGroup, type Judgement, type KnownVoters, type ReplicaReport } from './loss-verdicts.ts'
+import {
+  type GroupLossVerdict,
+  judgeGroupLoss,
+  type LossJudgement,
+  type KnownVoters,
+  type ReplicaReport,
+} from './loss-verdicts.ts'
 
 /** The timeout of a query, which is served from memory. */
-const ANSWER_MS_MAX = 1_000
+const QUERY_TIMEOUT_MS = 1_000
 /** The timeout of an order, which needs a durable write. */
 const ORDER_MS_MAX = 5_000
 
@@ -43,9 +49,9 @@ export interface LossAcceptanceOptions {
  * The groups to examine. Each maps to its voters if they cannot have changed, or else to what the metadata knows; then every node is
  * queried.
  */
-export type Groups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
+export type LossCandidateGroups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
 
-export interface Looked {
+export interface LossSurvey {
   /** Nodes whose replacement disks are waiting for an intact majority. */
   readonly newDisks: readonly NodeId[]
   readonly silent: readonly NodeId[]
@@ -54,7 +60,7 @@ export interface Looked {
 }
 
 /** The result of accepting loss for one group. `unsure` means that some replica did not confirm; it is safe to retry. */
-export type AcceptedLoss = GroupVerdict | { readonly kind: 'unsure' }
+export type AcceptedLoss = GroupLossVerdict | { readonly kind: 'unsure' }
 
 const replicaReport: json.Type<ReplicaReport> = json.object({
   term: json.leaderEpoch,
@@ -78,7 +84,7 @@ export const LOSSES_RPC = defineRpc({
   ),
 })
 
-/** One replica to clear: its group, its new term and, from `Level.MEMBERSHIP` on, the voters of `Judgement.reconfigure`. */
+/** One replica to clear: its group, its new term and, from `Level.MEMBERSHIP` on, the voters of `LossJudgement.reconfigure`. */
 const clearance = json.tuple(
   json.logId,
   json.leaderEpoch,
@@ -114,12 +120,12 @@ export class LossAcceptance {
   readonly #orderNode: Send<Order, readonly LogId[]>
   readonly #acceptNewDisk: Send<object, boolean>
   /** The highest fencing number that this node has seen. */
-  #number = 0
+  #fencingNumber = 0
 
   constructor(options: LossAcceptanceOptions) {
     this.#options = options
-    this.#askNode = this.#open(LOSSES_RPC, ANSWER_MS_MAX, (question) => this.#answer(question))
-    this.#orderNode = this.#open(ACCEPT_LOSS_RPC, ORDER_MS_MAX, (order) => this.#obey(order))
+    this.#askNode = this.#open(LOSSES_RPC, QUERY_TIMEOUT_MS, (question) => this.#answer(question))
+    this.#orderNode = this.#open(ACCEPT_LOSS_RPC, ORDER_MS_MAX, (order) => this.#applyOrder(order))
     this.#acceptNewDisk = this.#open(ACCEPT_NEW_DISK_RPC, ORDER_MS_MAX, () => {
       options.formation.acceptLoss()
       return true
@@ -150,8 +156,8 @@ export class LossAcceptance {
     return typeof nodes === 'function' ? nodes() : nodes
   }
 
-  async look(groups: Groups): Promise<Looked> {
-    return lookedOf(groups, await this.#ask(groups))
+  async look(groups: LossCandidateGroups): Promise<LossSurvey> {
+    return lossSurveyOf(groups, await this.#ask(groups))
   }
 
   /** Lets the node's replacement disk take over without an intact majority. Returns false if the node did not respond. */
@@ -160,7 +166,7 @@ export class LossAcceptance {
   }
 
   /** Accepts the loss in each group that is judged lost. The chosen replicas are durably cleared when this resolves. */
-  async accept(groups: Groups): Promise<ReadonlyMap<LogId, AcceptedLoss>> {
+  async accept(groups: LossCandidateGroups): Promise<ReadonlyMap<LogId, AcceptedLoss>> {
     const known = [...(await this.#ask(groups)).values()].map((answer) => answer?.number ?? 0)
     const number = Math.floor(Math.max(...known)) + 1 + this.#options.random.float()
     const answers = await this.#ask(groups, number)
@@ -169,8 +175,8 @@ export class LossAcceptance {
     }
     const verdicts = new Map<LogId, AcceptedLoss>()
     const orders = new Map<NodeId, Clearance[]>()
-    for (const [id, states] of lookedOf(groups, answers).groups) {
-      const { verdict, reconfigure } = judgementOf(groups, id, states)
+    for (const [id, states] of lossSurveyOf(groups, answers).groups) {
+      const { verdict, reconfigure } = lossJudgementOf(groups, id, states)
       verdicts.set(id, verdict)
       if (verdict.kind !== 'lost') continue
       for (const node of verdict.clear) {
@@ -188,7 +194,7 @@ export class LossAcceptance {
   }
 
   /** Queries each node about its replicas of the groups. A response lists them in request order. */
-  async #ask(groups: Groups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
+  async #ask(groups: LossCandidateGroups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
     const asked = this.nodes.map(async (node) => {
       return [node, await this.#askNode(node, { groups: groupsOn(node, groups), number })] as const
     })
@@ -196,37 +202,37 @@ export class LossAcceptance {
   }
 
   #answer({ number, groups }: Question): Answer {
-    if (number !== undefined && number > this.#number) this.#number = number
+    if (number !== undefined && number > this.#fencingNumber) this.#fencingNumber = number
     const { groupOf, formation } = this.#options
     return {
-      number: this.#number,
+      number: this.#fencingNumber,
       newDisk: formation.lacksMajority,
       states: groups.map((id) => groupOf(id)?.lossState ?? null),
     }
   }
 
-  async #obey({ number, clear }: Order): Promise<readonly LogId[]> {
-    if (number !== this.#number) return []
+  async #applyOrder({ number, clear }: Order): Promise<readonly LogId[]> {
+    if (number !== this.#fencingNumber) return []
     const done = clear.filter(([id, term, voters]) => this.#options.groupOf(id)?.acceptLoss(term, voters) === true)
     await this.#options.flush()
     return done.map(([id]) => id)
   }
 }
 
-export const judgementOf = (
-  groups: Groups,
+export const lossJudgementOf = (
+  groups: LossCandidateGroups,
   id: LogId,
   states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
-): Judgement => judgeGroup(states, knownOf(groups.get(id)!))
+): LossJudgement => judgeGroupLoss(states, knownOf(groups.get(id)!))
 
 const knownOf = (voters: readonly NodeId[] | KnownVoters): KnownVoters =>
   'holders' in voters ? voters : { initial: voters, recorded: undefined, holders: voters }
 
-function groupsOn(node: NodeId, groups: Groups): readonly LogId[] {
+function groupsOn(node: NodeId, groups: LossCandidateGroups): readonly LogId[] {
   return [...groups].flatMap(([id, voters]) => ('holders' in voters || voters.includes(node) ? [id] : []))
 }
 
-function lookedOf(groups: Groups, answers: ReadonlyMap<NodeId, Answer | undefined>): Looked {
+function lossSurveyOf(groups: LossCandidateGroups, answers: ReadonlyMap<NodeId, Answer | undefined>): LossSurvey {
   const states = new Map<LogId, Map<NodeId, ReplicaReport | undefined>>()
   for (const [id, voters] of groups) {
     states.set(id, new Map(knownOf(voters).holders.map((node) => [node, undefined])))

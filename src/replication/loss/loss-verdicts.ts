@@ -2,12 +2,12 @@
 // replicas' logs decide, since the metadata may be behind them.
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
-import { nextEra } from '../../base/era.ts'
+import { firstEpochOfNextEra } from '../../base/era.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
-import { judgeLoss, type ReplicaState, type Verdict } from '../../raft/accepted-loss.ts'
+import { decideDataLoss, type ReplicaLossState, type DataLossDecision } from '../../raft/accepted-loss.ts'
 
-export interface ReplicaReport extends ReplicaState {
+export interface ReplicaReport extends ReplicaLossState {
   /** The voter sets of the latest configuration in the replica's log. Absent while those are the initial voters. */
   readonly sets?: readonly (readonly NodeId[])[] | undefined
 }
@@ -21,13 +21,13 @@ export interface KnownVoters {
   readonly holders: readonly NodeId[]
 }
 
-export type GroupVerdict =
-  | Verdict
+export type GroupLossVerdict =
+  | DataLossDecision
   /** The longest log ends in a joint epoch, for which accepting loss is not proven safe. */
   | { readonly kind: 'joint'; readonly sets: readonly (readonly NodeId[])[] }
 
-export interface Judgement {
-  readonly verdict: GroupVerdict
+export interface LossJudgement {
+  readonly verdict: GroupLossVerdict
   /** The reports of the replicas that the verdict is about. Undefined for one that did not respond. */
   readonly replicas: ReadonlyMap<NodeId, ReplicaReport | undefined>
   /**
@@ -38,10 +38,10 @@ export interface Judgement {
 }
 
 /** Judges whether a group is lost, and which replicas to clear. `states` has an entry for every node that was queried. */
-export function judgeGroup(
+export function judgeGroupLoss(
   states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
   { initial, recorded, holders }: KnownVoters,
-): Judgement {
+): LossJudgement {
   const heard = [...states].flatMap(([node, state]) => (state ? [{ node, ...state }] : []))
   const longestFirst = heard.toSorted((a, b) => comparePositions(b.end, a.end))
   const isOutdated = recorded !== undefined && (longestFirst[0]?.end.epoch ?? -1) < recorded.epoch
@@ -49,7 +49,7 @@ export function judgeGroup(
   const statesOf = (nodes: readonly NodeId[]) => new Map(nodes.map((id) => [id, states.get(id)]))
   const voters = sets.flat()
   const replicas = statesOf([...voters, ...holders])
-  const verdicts = sets.map((set) => judgeLoss(statesOf(set)))
+  const verdicts = sets.map((set) => decideDataLoss(statesOf(set)))
   const verdict = verdicts.find(({ kind }) => kind !== 'electable') ?? verdicts[0]!
   if (heard.some(({ led }) => led)) return { replicas, verdict: { kind: 'led' } }
   if (verdict.kind !== 'lost') return { replicas, verdict }
@@ -59,7 +59,7 @@ export function judgeGroup(
     return { replicas, verdict: { kind: 'unheard', nodes: unheard, enough: false } }
   }
   const highest = heard.reduce((most, { term }) => (term > most ? term : most), heard[0]!.term)
-  const lost = { ...verdict, term: nextEra(highest) }
+  const lost = { ...verdict, term: firstEpochOfNextEra(highest) }
   const longest = longestFirst[0]!
   const best = longestFirst.find(({ node }) => voters.includes(node))!
   if (comparePositions(longest.end, best.end) > 0) {
@@ -68,7 +68,7 @@ export function judgeGroup(
     return { replicas, verdict: { ...lost, clear: [node] }, reconfigure: { node, voters: [] } }
   }
   if (!isOutdated) return { replicas, verdict: lost }
-  const isLongest = ({ end }: ReplicaState): boolean => comparePositions(end, best.end) === 0
+  const isLongest = ({ end }: ReplicaLossState): boolean => comparePositions(end, best.end) === 0
   const node = lost.clear.find((id) => isLongest(states.get(id)!)) ?? best.node
   const clear = [...new Set([...lost.clear, node])]
   return { replicas, verdict: { ...lost, clear }, reconfigure: { node, voters: recorded.voters } }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLogId, asNodeId, type LogId, type NodeId } from '../../base/brand.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { encodeDescriptor } from '../group/descriptor.ts'
-import { LostGroups } from './lost-groups.ts'
+import { LostGroupDetector } from './lost-groups.ts'
 import { FakeLog } from '../testing/fake-log.ts'
 
 /** Groups by name: all voters, and those of them whose replicas are suspects. */
@@ -25,7 +25,7 @@ async function lostIn(groups: Groups, failing: ReadonlyMap<number, Error> = new 
     return Object.assign(log, { id: asLogId(id), descriptor })
   }
   const [one] = [1, 2, 3, 4, 5].map((node) => {
-    return new LostGroups({
+    return new LostGroupDetector({
       nodeId: asNodeId(node),
       store: { get: (id: LogId) => replicaOn(node, id) },
       calls: {

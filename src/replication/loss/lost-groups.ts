@@ -20,17 +20,17 @@ const logIds = jsonBody(json.array(json.logId))
 /** Asks a node which of the listed replicas are suspect there. */
 export const SUSPECTS_RPC = defineRpc({ name: 'SUSPECTS', since: Level.FIRST, request: logIds, response: logIds })
 
-export interface LostGroupsOptions {
+export interface LostGroupDetectorOptions {
   readonly nodeId: NodeId
   readonly calls: RpcTransport
   readonly store: Pick<Store, 'get'>
 }
 
-export class LostGroups {
-  readonly #options: LostGroupsOptions
+export class LostGroupDetector {
+  readonly #options: LostGroupDetectorOptions
 
   /** Starts serving `SUSPECTS_RPC`. */
-  constructor(options: LostGroupsOptions) {
+  constructor(options: LostGroupDetectorOptions) {
     this.#options = options
     SUSPECTS_RPC.serve(options.calls, (ids) => ids.filter((id) => options.store.get(id)?.hardState.suspect === true))
   }

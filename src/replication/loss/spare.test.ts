@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
-import { canSpare, tombstonesKeptFrom } from './spare.ts'
+import { canSpareReplica, tombstonesKeptFrom } from './spare.ts'
 
 const two = asNodeId(2)
 
@@ -31,10 +31,10 @@ test('R10: a group of two voters keeps all tombstones', () => {
 
 test('R5: a replica can be spared while all others are intact, have responded and have the committed records', () => {
   const group = new LoneGroup().established()
-  assert.ok(canSpare(group.group, two))
+  assert.ok(canSpareReplica(group.group, two))
   group.goesDown(2)
-  assert.ok(canSpare(group.group, two))
-  assert.ok(!canSpare(group.group, asNodeId(3)))
+  assert.ok(canSpareReplica(group.group, two))
+  assert.ok(!canSpareReplica(group.group, asNodeId(3)))
   group.comesUp(2)
   group.group.pump()
   group.ack(2)
@@ -46,18 +46,18 @@ test('R5: a replica can be spared while all others are intact, have responded an
   group.comesUp(3)
   group.group.pump()
   group.ack(3, { durable: at(2, 6) })
-  assert.ok(!canSpare(group.group, two))
+  assert.ok(!canSpareReplica(group.group, two))
 })
 
 test('R5: a follower that has not responded yet or is suspect is not intact, even if nothing is committed yet', () => {
   const group = new LoneGroup().lead()
   group.group.pump()
-  assert.ok(!canSpare(group.group, two))
+  assert.ok(!canSpareReplica(group.group, two))
   group.ack(3, { suspect: true })
-  assert.ok(!canSpare(group.group, two))
+  assert.ok(!canSpareReplica(group.group, two))
 })
 
 test('R5: only a leader can spare a replica, and never in a group of two voters', () => {
-  assert.ok(!canSpare(new LoneGroup().group, two))
-  assert.ok(!canSpare(new LoneGroup({ voters: 2, up: [2] }).established().group, two))
+  assert.ok(!canSpareReplica(new LoneGroup().group, two))
+  assert.ok(!canSpareReplica(new LoneGroup({ voters: 2, up: [2] }).established().group, two))
 })

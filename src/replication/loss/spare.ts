@@ -20,7 +20,7 @@ export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
 }
 
 /** Leader only. Whether the other voters are intact, reachable and have all committed records, so that they can restore this follower. */
-export function canSpare({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
+export function canSpareReplica({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
   const { role, voters: voterSet } = raft
   if (role !== 'leader' || !canHealSuspect(voterSet, node)) return false
   for (const [other, { answered, suspect, match }] of raft.followers) {

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLogId, asNodeId } from '../../base/brand.ts'
 import { JournalDamage } from '../../storage/store.ts'
 import { encodeDescriptor } from '../group/descriptor.ts'
-import { damageRefusal, isWhole } from './suspect-replicas.ts'
+import { whyJournalDamageIsFatal, isStoreIntact } from './suspect-replicas.ts'
 import { FakeLog } from '../testing/fake-log.ts'
 
 function descriptorOf(voters: number): Uint8Array {
@@ -26,14 +26,14 @@ const replica = (voters: number, suspect: boolean): FakeLog =>
   Object.assign(new FakeLog({ suspect }, () => {}), { descriptor: descriptorOf(voters) })
 
 test('a node starts over only if two other nodes can confirm what it acknowledged', () => {
-  assert.match(damageRefusal(damaged([], 3), 1)!, /^a single node has no replica/)
-  assert.match(damageRefusal(damaged([], 3), 2)!, /^in a two-node cluster a node cannot recover/)
-  assert.equal(damageRefusal(damaged(['t-0.1', 't-1.2'], 3), 3), undefined)
+  assert.match(whyJournalDamageIsFatal(damaged([], 3), 1)!, /^a single node has no replica/)
+  assert.match(whyJournalDamageIsFatal(damaged([], 3), 2)!, /^in a two-node cluster a node cannot recover/)
+  assert.equal(whyJournalDamageIsFatal(damaged(['t-0.1', 't-1.2'], 3), 3), undefined)
 })
 
 test('a node does not start over if it had the only replica of a log, and the error names that log', () => {
   const refusal = (names: readonly string[]): string =>
-    damageRefusal(damaged(names, 1), 3)!.replace(/^this node has (.*), so the data .*/, '$1')
+    whyJournalDamageIsFatal(damaged(names, 1), 3)!.replace(/^this node has (.*), so the data .*/, '$1')
   assert.equal(refusal(['t-0.17', 't-0.18']), 'the only replica of t-0')
   const five = ['a', 'b', 'c', 'd', 'e']
   assert.equal(refusal(five), 'the only replica of a, b, c, d, e')
@@ -42,8 +42,8 @@ test('a node does not start over if it had the only replica of a log, and the er
 
 test('a node is intact if its only suspects are in groups too small to recover them', () => {
   const store = (logs: readonly FakeLog[], suspect = false) => ({ suspect, logs: () => logs })
-  assert.ok(isWhole(store([])))
-  assert.ok(!isWhole(store([], true)))
-  assert.ok(isWhole(store([replica(3, false), replica(2, true)])))
-  assert.ok(!isWhole(store([replica(2, true), replica(3, true)])))
+  assert.ok(isStoreIntact(store([])))
+  assert.ok(!isStoreIntact(store([], true)))
+  assert.ok(isStoreIntact(store([replica(3, false), replica(2, true)])))
+  assert.ok(!isStoreIntact(store([replica(2, true), replica(3, true)])))
 })

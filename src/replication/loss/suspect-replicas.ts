@@ -10,7 +10,7 @@ import { decodeDescriptor } from '../group/descriptor.ts'
 const VOTERS_MIN = 3
 
 /** Returns why a node with a damaged journal cannot start over and recover from its peers, or undefined if it can. */
-export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): string | undefined {
+export function whyJournalDamageIsFatal({ logs }: JournalDamage, nodesOfCluster: number): string | undefined {
   if (nodesOfCluster < VOTERS_MIN) {
     return nodesOfCluster === 1
       ? 'a single node has no replica to recover its data from. Restore the ' +
@@ -48,13 +48,14 @@ export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
 }
 
 /** Whether the store has no suspect replicas, apart from those whose groups are too small to ever recover them. */
-export function isWhole(store: Pick<Store, 'logs' | 'suspect'>): boolean {
-  return !store.suspect && suspectsIn(store).every(isOfFew)
+export function isStoreIntact(store: Pick<Store, 'logs' | 'suspect'>): boolean {
+  return !store.suspect && suspectsIn(store).every(hasTooFewVotersToRecover)
 }
 
 /** Whether the replica's group has too few voters to recover a suspect, which then stays suspect. */
-export const isOfFew = (log: StoredLog): boolean => !isBehind(log) && sizeOf(votersOf(log)) < VOTERS_MIN
+export const hasTooFewVotersToRecover = (log: StoredLog): boolean =>
+  !isBelowFloor(log) && sizeOf(votersOf(log)) < VOTERS_MIN
 
 /** A log that ends below its floor has an outdated configuration. */
-const isBehind = ({ end, hardState: { floor } }: StoredLog): boolean =>
+const isBelowFloor = ({ end, hardState: { floor } }: StoredLog): boolean =>
   floor !== undefined && comparePositions(end, floor) < 0

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from 
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import { type BatchSummary, batchesIn, leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
+import { type BatchSummary, batchPositionsIn, leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
 import { MemoryStore, MemoryStoredLog } from '../../storage/testing/memory-store.ts'
 import type {
   ReadRequest,
@@ -113,7 +113,7 @@ export class FakeLog extends MemoryStoredLog {
   override append(batches: Uint8Array, summary: readonly BatchSummary[]): void {
     if (this.failure !== undefined) throw this.failure
     this.#tell(`append ${summary.map(({ baseOffset }) => baseOffset).join(' ')}`)
-    for (const start of batchesIn(batches)) {
+    for (const start of batchPositionsIn(batches)) {
       assert(leaderEpochAt(batches, start) === this.end.epoch, `a batch of another epoch in ${this.end.epoch}`)
     }
     super.append(batches, summary)

@@ -11,14 +11,14 @@ import type { AppendAck, AppendRequest, Message } from '../../raft/messages.ts'
 import type { SegmentRange } from '../../storage/store.ts'
 import { readEntry } from '../batched/entry-codec.ts'
 import { UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
-import { DiskReads } from '../catch-up/disk-reads.ts'
+import { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import { RaftGroup } from '../group/group.ts'
 import { decodeGroupMessage, encodeGroupMessage, type WireBatch } from '../group/group-codec.ts'
 import type { GroupListener } from '../group/group-listener.ts'
 import type { GroupNode } from '../group/group-node.ts'
 import { DEFAULT_TIMING } from '../options.ts'
-import { type FrameNotes, payloadCrc } from '../../peers/transport/frames.ts'
+import { type FrameSendOptions, payloadCrc } from '../../peers/transport/frames.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 import { at, FakeLog, type FakeLogOptions, oneRecord, show } from './fake-log.ts'
 
@@ -38,7 +38,7 @@ export interface Sent {
   readonly message: Message<WireBatch>
   readonly bytes: Uint8Array
   /** Call this to simulate that the connection has consumed the frame. */
-  readonly onTaken: FrameNotes['onTaken']
+  readonly onTaken: FrameSendOptions['onTaken']
 }
 
 /** A replica under test on node 1. Its log holds epoch 1 from offset 0, all of it durable. */
@@ -238,7 +238,7 @@ export class LoneGroup {
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       random: { float: () => 0.5, below: () => 0, bytes: (count) => new Uint8Array(count) },
       timing: DEFAULT_TIMING,
-      diskReads: new DiskReads(),
+      diskReads: new CatchUpReadScheduler(),
       installs: this.installs,
       observer: { stepped: () => {}, closed: () => tell('closed') },
       isUp: (node) => node === 1 || this.up.has(node),
@@ -253,7 +253,7 @@ export class LoneGroup {
       },
       claim: (_, epoch) => tell(`claim ${epoch}`),
       unclaim: () => tell('unclaim'),
-      termChanged: () => tell(`term changed to ${this.group.vouchedEpoch}`),
+      termChanged: () => tell(`term changed to ${this.group.trustedEpoch}`),
       confirm: (_, voters, epoch) => {
         tell(`confirm ${epoch} with ${voters.nodes.join(' ')}`)
         return this.confirms()
@@ -280,7 +280,7 @@ export class LoneGroup {
   }
 
   #send(
-    { to, lane, crc, onTaken }: { readonly to: NodeId; readonly lane: Lane } & FrameNotes,
+    { to, lane, crc, onTaken }: { readonly to: NodeId; readonly lane: Lane } & FrameSendOptions,
     frame: readonly Uint8Array[],
     tell: (what: string) => void,
   ): boolean {

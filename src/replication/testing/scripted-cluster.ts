@@ -48,7 +48,7 @@ export class ScriptedCluster {
     this.store = await simulation.settle(openStore(env, { directory: '/data', journalFirstFileBytes: 1 << 18 }))
     const common = { env, nodeId: one, store: this.store, timing: DEFAULT_TIMING }
     if (this.peers.length === 0) {
-      this.node = MultiRaft.alone(common)
+      this.node = MultiRaft.standalone(common)
       return
     }
     const peers = this.peers.map(({ nodeId, host }) => ({ nodeId: asNodeId(nodeId), host: host.name, port: RAFT_PORT }))

@@ -1,7 +1,7 @@
 // Authorization. A subject's ACLs are those of the topic resource `/subjects/NAME`, so that Kafka's tools can manage them.
 
-import { operationName } from '../../security/acl-binding.ts'
-import { allowsOnCluster, type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
+import { aclOperationName } from '../../security/acl-binding.ts'
+import { allowsOnCluster, type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
 import { RegistryError } from '../errors.ts'
 import { GLOBAL_SCOPE } from '../subjects.ts'
@@ -52,7 +52,7 @@ export class RegistryAccess {
   /** Checks an ACL without logging a denial. Used to filter results. */
   allows(operation: AclOperation, subject: string): boolean {
     const name = SUBJECT_RESOURCE_PREFIX + subject
-    return quietly(this.#authorizer).allows(this.#requester, operation, AclResource.topic, name)
+    return withoutDenialLogging(this.#authorizer).allows(this.#requester, operation, AclResource.topic, name)
   }
 
   /** Throws RegistryError unless the operation is allowed on `scope`. The global scope maps to the cluster resource. */
@@ -66,7 +66,7 @@ export class RegistryAccess {
     const resource = isGlobal ? 'the cluster' : `the topic resource ${name}`
     throw new RegistryError(
       'forbidden',
-      `Not authorized: the ACL operation ${operationName(operation)} on ${resource} is required.`,
+      `Not authorized: the ACL operation ${aclOperationName(operation)} on ${resource} is required.`,
     )
   }
 

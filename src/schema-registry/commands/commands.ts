@@ -63,7 +63,7 @@ const schemaIdQuestion = {
   field: oneOf('key', 'value'),
   strategy: oneOf('topic', 'record', 'topic-record'),
 }
-export type SchemaIdQuestion = json.ObjectOf<typeof schemaIdQuestion>
+export type SchemaIdValidationRequest = json.ObjectOf<typeof schemaIdQuestion>
 
 const plannedVersion = object({
   subject: string,

@@ -41,7 +41,7 @@ export async function lookUpVersion(
 }
 
 /** Returns the live version that this registration duplicates, if there is one. Throws RegistryError. */
-export async function repeatedVersion(
+export async function findDuplicateVersion(
   context: RegistryQueryContext,
   { subject, input }: RegistryCommand<'register'>,
   schema: SchemaContent,

@@ -16,8 +16,8 @@ import {
   requireWritable,
 } from './context.ts'
 import { contractOfNewVersion, statedVersion } from './data-contract.ts'
-import { repeatedVersion } from './matching.ts'
-import { canonicalize, compatibilityProblems, inFormat } from './schemas.ts'
+import { findDuplicateVersion } from './matching.ts'
+import { canonicalize, compatibilityProblems, applySchemaFormat } from './schemas.ts'
 
 type Register = RegistryCommand<'register'>
 type Registered = RegistryResult<'register'>
@@ -38,9 +38,9 @@ export async function findRegistered(
   const isImport = input.id !== undefined || table.effectiveMode(subject) === 'IMPORT'
   if (isImport || input.schema === '' || table.versions(subject).length === 0) return undefined
   const schema = await canonicalize(context, { ...command, lenient: true })
-  const found = await repeatedVersion(context, command, schema)
-  if (found !== undefined) requireAsAsked(command, found)
-  return found && { registered: await inFormat(context, found, command.format), isNew: false }
+  const found = await findDuplicateVersion(context, command, schema)
+  if (found !== undefined) requireNoImportFields(command, found)
+  return found && { registered: await applySchemaFormat(context, found, command.format), isNew: false }
 }
 
 /** Whether the registration is idempotent. A `confluent:version` below 1 asks for a new version each time. */
@@ -48,7 +48,7 @@ export const isRepeatableRegistration = ({ input }: Register): boolean =>
   input.id !== undefined || Number(statedVersion(input) ?? 1) > 0
 
 /** Outside IMPORT mode, a client can neither choose a GUID nor register a version as deleted. */
-function requireAsAsked({ subject, input }: Register, version: SubjectVersion): void {
+function requireNoImportFields({ subject, input }: Register, version: SubjectVersion): void {
   if (input.deleted !== true && (input.guid ?? version.guid) === version.guid) return
   throw notPermitted(`Subject ${subject} is not in import mode, so guid and deleted cannot be set`)
 }
@@ -68,12 +68,12 @@ export async function decideRegister(
   }
   const { version, isNew } =
     input.id === undefined ? await nextVersion(context, command) : await importedVersion(context, command, input.id)
-  if (!isImport) requireAsAsked(command, version)
+  if (!isImport) requireNoImportFields(command, version)
   if (isNew && contextOfSubject(subject) === GLOBAL_CONTEXT) {
     throw new RegistryError('invalidSubject', `The context ${GLOBAL_CONTEXT} has no subjects.`)
   }
   const records = isNew ? recordsOfVersion(context, version) : []
-  return { records, result: { registered: await inFormat(context, version, command.format), isNew } }
+  return { records, result: { registered: await applySchemaFormat(context, version, command.format), isNew } }
 }
 
 async function nextVersion(context: RegistryChangeContext, command: Register) {
@@ -85,7 +85,7 @@ async function nextVersion(context: RegistryChangeContext, command: Register) {
     isContractOnly && latest !== undefined
       ? { schemaType: latest.schemaType, schema: latest.schema, references: latest.references }
       : await canonicalize(context, { ...command, lenient: false })
-  const existing = await repeatedVersion(context, command, schema)
+  const existing = await findDuplicateVersion(context, command, schema)
   if (existing !== undefined) return { version: existing, isNew: false }
   requireWritable(table, subject)
   const version = versionAfterLast(table, subject)

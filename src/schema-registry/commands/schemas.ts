@@ -129,7 +129,7 @@ export async function compatibilityProblems(
 const VERSIONS_PER_CHECK = 50
 
 /** Applies the `format` parameter. Throws RegistryError. */
-export async function inFormat<Version extends SubjectVersion>(
+export async function applySchemaFormat<Version extends SubjectVersion>(
   { table, access, formats }: RegistryQueryContext,
   version: Version,
   format: string | undefined,

@@ -1,6 +1,6 @@
 // Whether a schema id is registered under the subject that a topic's subject name strategy asks for.
 
-import type { SchemaIdQuestion } from '../commands/commands.ts'
+import type { SchemaIdValidationRequest } from '../commands/commands.ts'
 import type { SchemaContent } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
 import { joinSubject, qualifySubject } from '../subjects.ts'
@@ -11,7 +11,7 @@ import { joinSubject, qualifySubject } from '../subjects.ts'
  */
 export function schemaIdProblem(
   table: RegistryTable,
-  { schema, context, topic, field, strategy }: SchemaIdQuestion,
+  { schema, context, topic, field, strategy }: SchemaIdValidationRequest,
 ): string | undefined {
   const versions =
     'id' in schema

@@ -14,7 +14,7 @@ import { readSchemaId, SCHEMA_ID_HEADERS } from '../../schemas/records/framing.t
 import type { Requester } from '../../security/authorizer.ts'
 import { nodePrincipal } from '../../security/principal.ts'
 import type { RegistryOptions } from '../cluster.ts'
-import type { SchemaIdQuestion } from '../commands/commands.ts'
+import type { SchemaIdValidationRequest } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaRegistry } from '../registry.ts'
 import { DEFAULT_CONTEXT, parseContext } from '../subjects.ts'
@@ -30,7 +30,7 @@ export type SchemaIdVerdict = {
 const REFRESH_MS = 10_000
 const EXPIRY_MS = 30_000
 const CACHED_MAX = 20_000
-const QUESTIONS_IN_FLIGHT_MAX = 2000
+const LOOKUPS_IN_FLIGHT_MAX = 2000
 const IDS_PER_BATCH_MAX = 1000
 const RECORDS_AND_HEADERS_MAX = 1_000_000
 const ID_HEADERS = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
@@ -40,7 +40,7 @@ const FIELDS = [
 ] as const
 
 interface Use {
-  readonly question: SchemaIdQuestion
+  readonly question: SchemaIdValidationRequest
   /** The indexes of the first records that use this id. */
   readonly indexes: number[]
 }
@@ -52,7 +52,7 @@ export class SchemaIdValidator {
   readonly #refused: Counter
   /** When each valid id was looked up, on the monotonic clock, oldest first. */
   readonly #valid = new Map<string, number>()
-  readonly #asking = new Map<string, Promise<string | null | RegistryError>>()
+  readonly #lookupsInFlight = new Map<string, Promise<string | null | RegistryError>>()
 
   constructor(registry: Pick<SchemaRegistry, 'run'>, options: RegistryOptions, refused: Counter) {
     this.#registry = registry
@@ -75,11 +75,11 @@ export class SchemaIdValidator {
     }
     if (scanned.errors.length > 0) return this.#refusal(batch, scanned.errors)
     const unknown = scanned.uses.filter(({ question }) => !this.#isCached(question))
-    return unknown.length === 0 ? null : this.#askAbout(unknown, batch)
+    return unknown.length === 0 ? null : this.#validateUses(unknown, batch)
   }
 
-  async #askAbout(uses: readonly Use[], batch: Uint8Array): Promise<SchemaIdVerdict> {
-    const answers = await Promise.all(uses.map(({ question }) => this.#askNow(question)))
+  async #validateUses(uses: readonly Use[], batch: Uint8Array): Promise<SchemaIdVerdict> {
+    const answers = await Promise.all(uses.map(({ question }) => this.#lookUpFresh(question)))
     const errors = uses.flatMap(({ indexes }, i) => {
       const message = answers[i]
       return typeof message === 'string' ? indexes.map((index) => ({ index, message })) : []
@@ -91,28 +91,28 @@ export class SchemaIdValidator {
     return { error: ErrorCode.NOT_ENOUGH_REPLICAS, message, recordErrors: [] }
   }
 
-  #isCached(question: SchemaIdQuestion): boolean {
+  #isCached(question: SchemaIdValidationRequest): boolean {
     const askedMs = this.#valid.get(JSON.stringify(question)) ?? -Infinity
     const ageMs = this.#env.clock.monotonicMs() - askedMs
     if (ageMs > EXPIRY_MS) return false
-    if (ageMs > REFRESH_MS) void this.#ask(question)
+    if (ageMs > REFRESH_MS) void this.#lookUp(question)
     return true
   }
 
   /** A lookup that is already in flight may predate the registration, so a rejection from it is checked again. */
-  async #askNow(question: SchemaIdQuestion): Promise<string | null | RegistryError> {
-    const earlier = this.#asking.get(JSON.stringify(question))
-    if (earlier === undefined) return this.#ask(question)
+  async #lookUpFresh(question: SchemaIdValidationRequest): Promise<string | null | RegistryError> {
+    const earlier = this.#lookupsInFlight.get(JSON.stringify(question))
+    if (earlier === undefined) return this.#lookUp(question)
     const answer = await earlier
-    return typeof answer === 'string' ? this.#ask(question) : answer
+    return typeof answer === 'string' ? this.#lookUp(question) : answer
   }
 
   /** Resolves to null if the id is valid, to the reason if it is invalid, or to an error if the registry could not answer. */
-  #ask(question: SchemaIdQuestion): Promise<string | null | RegistryError> {
+  #lookUp(question: SchemaIdValidationRequest): Promise<string | null | RegistryError> {
     const key = JSON.stringify(question)
-    const pending = this.#asking.get(key)
+    const pending = this.#lookupsInFlight.get(key)
     if (pending !== undefined) return pending
-    if (this.#asking.size >= QUESTIONS_IN_FLIGHT_MAX) {
+    if (this.#lookupsInFlight.size >= LOOKUPS_IN_FLIGHT_MAX) {
       return Promise.resolve(new RegistryError('unavailable', 'too many ids are being looked up'))
     }
     const askedMs = this.#env.clock.monotonicMs()
@@ -131,8 +131,8 @@ export class SchemaIdValidator {
         })
         return new RegistryError('storeError', "internal error; see the node's log")
       })
-      .finally(() => this.#asking.delete(key))
-    this.#asking.set(key, asking)
+      .finally(() => this.#lookupsInFlight.delete(key))
+    this.#lookupsInFlight.set(key, asking)
     return asking
   }
 

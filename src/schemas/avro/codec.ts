@@ -5,12 +5,12 @@ import type { RecordCodec } from '../records/codec.ts'
 import type { SchemaSource } from '../schema.ts'
 import { decodeAvro } from './decode.ts'
 import { encodeAvro } from './encode.ts'
-import { avroJsonKinds, BareBranches } from './json-kinds.ts'
+import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
 import { parseAvro } from './parse.ts'
 
 export function avroCodec(source: SchemaSource): RecordCodec {
   const { root } = parseAvro(source, { lenient: true })
-  const bare = new BareBranches()
+  const bare = new UnwrappedUnionBranches()
   const alternatives = root.kind === 'union' ? root.branches : [root]
   const fields = Map.groupBy(
     alternatives.flatMap((type) => (type.kind === 'record' ? type.fields : [])),

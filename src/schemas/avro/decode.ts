@@ -1,7 +1,7 @@
 // Decodes Avro's binary encoding to JSON text. The bytes are untrusted, so no count is relied on before its items have been read.
 
 import { type JsonKind, RECORD_DEPTH_MAX, InvalidRecordError } from '../records/codec.ts'
-import type { BareBranches } from './json-kinds.ts'
+import type { UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
 import { type AvroCollection, type AvroType, avroTypeName, type AvroUnion } from './types.ts'
 
@@ -17,20 +17,20 @@ const KIND_BY_FIRST_CHAR: Readonly<Record<string, JsonKind>> = {
   '{': 'object',
 }
 
-export function decodeAvro(type: AvroType, payload: Uint8Array, bare: BareBranches): string {
+export function decodeAvro(type: AvroType, payload: Uint8Array, bare: UnwrappedUnionBranches): string {
   return new AvroDecoder(payload, bare).document(type)
 }
 
 class AvroDecoder {
   readonly #bytes: Buffer
-  readonly #bare: BareBranches
+  readonly #bare: UnwrappedUnionBranches
   readonly #charactersMax: number
   readonly #parts: string[] = []
   readonly #path: string[] = []
   #characters = 0
   #at = 0
 
-  constructor(payload: Uint8Array, bare: BareBranches) {
+  constructor(payload: Uint8Array, bare: UnwrappedUnionBranches) {
     const { base, perByte, max } = OUTPUT_CHARACTERS
     this.#bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length)
     this.#bare = bare

@@ -4,7 +4,7 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { quoteExcerpt, StepBudget } from '../errors.ts'
 import { exactInteger, type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
 import { jsonKindOf, InvalidRecordError } from '../records/codec.ts'
-import { avroJsonKinds, type BareBranches } from './json-kinds.ts'
+import { avroJsonKinds, type UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
 import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamed } from './types.ts'
 
@@ -17,7 +17,7 @@ interface Place {
   readonly isDefault: boolean
 }
 
-export function encodeAvro(type: AvroType, value: ExactJson, bare: BareBranches): Uint8Array {
+export function encodeAvro(type: AvroType, value: ExactJson, bare: UnwrappedUnionBranches): Uint8Array {
   const writer = new BinaryWriter()
   new AvroEncoder(bare).plan(type, value, { path: '', isDefault: false })(writer)
   return writer.finish()
@@ -25,10 +25,10 @@ export function encodeAvro(type: AvroType, value: ExactJson, bare: BareBranches)
 
 /** Checks a value before anything is written, so that a union can try one branch after another. */
 class AvroEncoder {
-  readonly #bare: BareBranches
+  readonly #bare: UnwrappedUnionBranches
   readonly #budget = new StepBudget()
 
-  constructor(bare: BareBranches) {
+  constructor(bare: UnwrappedUnionBranches) {
     this.#bare = bare
   }
 
@@ -83,7 +83,7 @@ class AvroEncoder {
   #union(union: AvroUnion, value: ExactJson, place: Place): Write | undefined {
     this.#budget.spend(union.branches.length)
     let refusal: InvalidRecordError | undefined
-    for (const [branch, inner] of this.#readings(union, value, place.isDefault)) {
+    for (const [branch, inner] of this.#candidateBranches(union, value, place.isDefault)) {
       try {
         return sequence([(writer) => writer.sint32(union.branches.indexOf(branch)), this.plan(branch, inner, place)])
       } catch (error) {
@@ -98,7 +98,7 @@ class AvroEncoder {
   }
 
   /** Returns the union branches that could hold the value, most likely first, each with the unwrapped value. */
-  #readings(union: AvroUnion, value: ExactJson, isDefault: boolean): (readonly [AvroType, ExactJson])[] {
+  #candidateBranches(union: AvroUnion, value: ExactJson, isDefault: boolean): (readonly [AvroType, ExactJson])[] {
     const unwrapped = union.branches.map((branch) => [branch, value] as const)
     if (isDefault) return unwrapped
     const kind = jsonKindOf(value)

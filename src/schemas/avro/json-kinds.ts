@@ -35,7 +35,7 @@ export function avroJsonKinds(type: AvroType): JsonKind[] {
 }
 
 /** Finds, for each union and JSON kind, the one branch that is printed without a wrapper. Results are cached. */
-export class BareBranches {
+export class UnwrappedUnionBranches {
   readonly #byUnion = new Map<AvroUnion, ReadonlyMap<JsonKind | undefined, AvroType>>()
 
   of(union: AvroUnion, kind: JsonKind): AvroType | undefined {

@@ -1,6 +1,6 @@
 // Parses and validates an Avro schema (Avro specification 1.12, "Schema Declaration").
 
-import { inReference, InvalidSchemaError, quoteExcerpt, StepBudget } from '../errors.ts'
+import { withReferenceContext, InvalidSchemaError, quoteExcerpt, StepBudget } from '../errors.ts'
 import { exactInteger, type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
 import type { SchemaParseOptions, SchemaSource } from '../schema.ts'
 import { isValidAvroDefault } from './defaults.ts'
@@ -26,7 +26,7 @@ const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
 export function parseAvro(source: SchemaSource, options: SchemaParseOptions = {}): AvroSchema {
   const names = new Map<string, AvroNamed>()
   for (const { name, text } of source.references) {
-    inReference(name, () => new AvroParser(text, names, true).document())
+    withReferenceContext(name, () => new AvroParser(text, names, true).document())
   }
   const imported = new Set(names.values())
   const root = new AvroParser(source.text, names, options.lenient ?? false).document()

@@ -2,8 +2,14 @@
 
 import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
-import { listAt } from './keywords.ts'
-import { boundDifferences, jsonDifference, type RuleInput, unchangedKeywords, valuesAt } from './rules.ts'
+import { keywordList } from './keywords.ts'
+import {
+  boundDifferences,
+  jsonDifference,
+  type JsonSchemaRuleInput,
+  changedKeywordDifferences,
+  keywordValues,
+} from './rules.ts'
 
 interface Items {
   readonly tupleKeyword: string
@@ -19,10 +25,10 @@ function itemsOf(schema: ExactObject, withUnevaluated: boolean): Items {
   const tupleKeyword = isOldTuple ? 'items' : 'prefixItems'
   const own = isOldTuple ? 'additionalItems' : 'items'
   const restKeyword = schema.has(own) || !withUnevaluated ? own : 'unevaluatedItems'
-  return { tupleKeyword, tuple: listAt(schema, tupleKeyword), restKeyword, rest: schema.get(restKeyword) ?? true }
+  return { tupleKeyword, tuple: keywordList(schema, tupleKeyword), restKeyword, rest: schema.get(restKeyword) ?? true }
 }
 
-export function arrayDifferences(input: RuleInput): SchemaDifference[] {
+export function arrayDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
   const read = itemsOf(reader, true)
   // Items that other schemas evaluate are exempt from `unevaluatedItems`, so it is a reliable constraint only for a single writer schema.
@@ -53,7 +59,7 @@ export function arrayDifferences(input: RuleInput): SchemaDifference[] {
     read.rest,
     written.map((items) => items.rest),
   )
-  const isUniqueAdded = reader.get('uniqueItems') === true && !valuesAt(writers, 'uniqueItems').includes(true)
+  const isUniqueAdded = reader.get('uniqueItems') === true && !keywordValues(writers, 'uniqueItems').includes(true)
   return [
     ...positions.flat(),
     ...(rest.length > 0 && read.rest === false ? additionalItemsRemoved(restPath) : rest),
@@ -71,9 +77,9 @@ export function arrayDifferences(input: RuleInput): SchemaDifference[] {
 }
 
 /** `minContains` and `maxContains` are compared only if the `contains` schemas are the same. */
-function containsDifferences(input: RuleInput): SchemaDifference[] {
+function containsDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader } = input
-  const changed = unchangedKeywords(input, ['contains'])
+  const changed = changedKeywordDifferences(input, ['contains'])
   if (changed.length > 0 || !reader.has('contains')) return changed
   const withDefault = (schema: ExactObject): ExactObject =>
     new ExactObject([['minContains', new ExactNumber('1')], ...schema])
@@ -87,11 +93,11 @@ function containsDifferences(input: RuleInput): SchemaDifference[] {
  * Validators ignore `additionalItems` without `items`, but Confluent's registry still compares it. Do the same, so that both reject a
  * change.
  */
-function additionalItemsWithoutTuple(input: RuleInput): SchemaDifference[] {
+function additionalItemsWithoutTuple(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
   if ([reader, ...writers].some((one) => one.has('items') || one.has('prefixItems'))) return []
   const read = reader.get('additionalItems') ?? true
-  const found = input.compare('/additionalItems', read, valuesAt(writers, 'additionalItems'))
+  const found = input.compare('/additionalItems', read, keywordValues(writers, 'additionalItems'))
   return found.length > 0 && read === false ? additionalItemsRemoved('/additionalItems') : found
 }
 

@@ -6,7 +6,7 @@ import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'
 import { type JsonKind, jsonKindOf, parseRecordJson, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
 import type { SchemaSource } from '../schema.ts'
 import { createAjv, draftOf } from './drafts.ts'
-import { listAt, mapAt, pointerKeys } from './keywords.ts'
+import { keywordList, keywordMap, pointerKeys } from './keywords.ts'
 import { type JsonSchemaGraph, loadJsonSchema } from './load.ts'
 
 const KINDS: readonly JsonKind[] = ['null', 'boolean', 'number', 'string', 'array', 'object']
@@ -27,10 +27,10 @@ export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
       throw new InvalidRecordError(error?.message ?? 'does not match the schema', path.join('.'))
     },
     fieldKinds(name) {
-      const declared = objects.map((schema) => mapAt(schema, 'properties').get(name) ?? true)
+      const declared = objects.map((schema) => keywordMap(schema, 'properties').get(name) ?? true)
       const kinds = alternativesOf(graph, declared).flatMap((schema) => {
         const types = [schema.get('type')].flat().map((type) => (type === 'integer' ? 'number' : type))
-        return [...KINDS.filter((kind) => types.includes(kind)), ...listAt(schema, 'enum').map(jsonKindOf)]
+        return [...KINDS.filter((kind) => types.includes(kind)), ...keywordList(schema, 'enum').map(jsonKindOf)]
       })
       return kinds.length === 0 ? undefined : kinds
     },
@@ -42,7 +42,7 @@ function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]
   const all = new Set(schemas)
   for (const schema of all) {
     if (!(schema instanceof ExactObject)) continue
-    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => listAt(schema, keyword))
+    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => keywordList(schema, keyword))
     for (const next of [...(refs.get(schema)?.targets ?? []), ...members]) all.add(next)
   }
   return [...all].filter((schema) => schema instanceof ExactObject)

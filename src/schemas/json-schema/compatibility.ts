@@ -10,16 +10,16 @@ import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { arrayDifferences } from './array-rules.ts'
 import { SchemaEquivalence } from './equivalence.ts'
-import { listAt } from './keywords.ts'
+import { keywordList } from './keywords.ts'
 import { conjunctsOf, type JsonSchemaGraph, type ResolvedRef } from './load.ts'
 import { objectDifferences } from './object-rules.ts'
 import {
   jsonDifference,
   numberDifferences,
-  type RuleInput,
+  type JsonSchemaRuleInput,
   stringDifferences,
-  unchangedKeywords,
-  valuesAt,
+  changedKeywordDifferences,
+  keywordValues,
 } from './rules.ts'
 
 const TYPES = ['object', 'array', 'string', 'number', 'integer', 'boolean', 'null'] as const
@@ -98,7 +98,7 @@ class Inclusion {
    * branch.
    */
   #cases(schemas: readonly ExactObject[], chosen: ReadonlySet<ExactJson>): WriterCase[] {
-    const choice = CHOICES.flatMap((keyword) => valuesAt(schemas, keyword)).find(
+    const choice = CHOICES.flatMap((keyword) => keywordValues(schemas, keyword)).find(
       (each) => Array.isArray(each) && !chosen.has(each),
     )
     if (Array.isArray(choice)) {
@@ -141,10 +141,10 @@ class Inclusion {
     return [
       ...this.#enumDifferences(reader, writer),
       ...CHOICES.flatMap((keyword) =>
-        reader.has(keyword) ? this.#someBranchAccepts(listAt(reader, keyword), writer) : [],
+        reader.has(keyword) ? this.#someBranchAccepts(keywordList(reader, keyword), writer) : [],
       ),
       ...this.#negation(reader, writer),
-      ...unchangedKeywords(input, ['if', 'then', 'else']),
+      ...changedKeywordDifferences(input, ['if', 'then', 'else']),
       ...(type === 'object' ? objectDifferences(input) : []),
       ...(type === 'array' ? arrayDifferences(input) : []),
       ...(type === 'string' ? stringDifferences(input) : []),
@@ -188,11 +188,12 @@ class Inclusion {
     const excluded = reader.get('not')
     if (excluded === undefined) return []
     if (this.#conjuncts([excluded])?.some((schema) => !allowsType(schema, writer.type)) ?? true) return []
-    if (valuesAt(writer.schemas, 'not').some((theirs) => this.compare('', theirs, [excluded]).length === 0)) return []
+    if (keywordValues(writer.schemas, 'not').some((theirs) => this.compare('', theirs, [excluded]).length === 0))
+      return []
     return jsonDifference('NOT_TYPE_EXTENDED', '/not', 'the reader excludes values that the writer does not exclude')
   }
 
-  #ruleInput(reader: ExactObject, writer: WriterCase): RuleInput {
+  #ruleInput(reader: ExactObject, writer: WriterCase): JsonSchemaRuleInput {
     return {
       reader,
       writers: writer.schemas,
@@ -223,8 +224,8 @@ class Inclusion {
     if (known !== undefined) return known
     const byText = (values: readonly ExactJson[]): Map<string, ExactJson> =>
       new Map(values.map((value) => [printExactJson(value, true), value]))
-    const listed = byText(listAt(schema, 'enum'))
-    const constant = [...byText(valuesAt([schema], 'const'))].filter(
+    const listed = byText(keywordList(schema, 'enum'))
+    const constant = [...byText(keywordValues([schema], 'const'))].filter(
       ([text]) => !schema.has('enum') || listed.has(text),
     )
     const values = schema.has('const') ? new Map(constant) : listed

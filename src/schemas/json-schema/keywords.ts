@@ -20,12 +20,12 @@ export const ASSERTION_KEYWORDS = words(`
 
 export const REF_KEYWORDS = words('$ref $dynamicRef $recursiveRef')
 
-export function listAt(schema: ExactObject, keyword: string): readonly ExactJson[] {
+export function keywordList(schema: ExactObject, keyword: string): readonly ExactJson[] {
   const value = schema.get(keyword)
   return Array.isArray(value) ? value : []
 }
 
-export function mapAt(schema: ExactObject, keyword: string): ReadonlyMap<string, ExactJson> {
+export function keywordMap(schema: ExactObject, keyword: string): ReadonlyMap<string, ExactJson> {
   const value = schema.get(keyword)
   return value instanceof ExactObject ? value : new Map()
 }

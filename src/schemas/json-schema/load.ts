@@ -1,6 +1,6 @@
 // Parses a JSON Schema and resolves its `$ref`s within itself and its references. Nothing is ever fetched.
 
-import { inReference, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import { withReferenceContext, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
 import type { SchemaSource } from '../schema.ts'
 import { draftOf, draftOfUri, type JsonSchemaDraft } from './drafts.ts'
@@ -35,7 +35,7 @@ export function loadJsonSchema(source: SchemaSource, lenient: boolean): JsonSche
   const root = parseDocument(source.text)
   const base = resolver.add(root, ROOT_URI, { text: source.text, reference: undefined })
   for (const { name, text } of source.references) {
-    const document = inReference(name, () => parseDocument(text))
+    const document = withReferenceContext(name, () => parseDocument(text))
     resolver.add(document, resolveUri(name, base), { text, reference: name })
   }
   return { root, refs: resolver.resolveAll(lenient) }

@@ -3,10 +3,10 @@
 
 import { type ExactJson, ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
-import { listAt, mapAt, pointerToken } from './keywords.ts'
-import { boundDifferences, jsonDifference, type RuleInput, valuesAt } from './rules.ts'
+import { keywordList, keywordMap, pointerToken } from './keywords.ts'
+import { boundDifferences, jsonDifference, type JsonSchemaRuleInput, keywordValues } from './rules.ts'
 
-export function objectDifferences(input: RuleInput): SchemaDifference[] {
+export function objectDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
   return [
     ...declaredProperties(input),
@@ -16,34 +16,34 @@ export function objectDifferences(input: RuleInput): SchemaDifference[] {
     ...boundDifferences(input, 'Properties'),
     ...input.compare('/propertyNames', reader.get('propertyNames') ?? true, [
       new ExactObject([['type', 'string']]),
-      ...valuesAt(writers, 'propertyNames'),
+      ...keywordValues(writers, 'propertyNames'),
     ]),
   ]
 }
 
 const namesIn = (schemas: readonly ExactObject[], keyword: string): Set<string> =>
-  new Set(schemas.flatMap((schema) => [...mapAt(schema, keyword).keys()]))
+  new Set(schemas.flatMap((schema) => [...keywordMap(schema, keyword).keys()]))
 
 /**
  * Returns the subschemas of `schema` that apply to one property. If a pattern cannot be evaluated, `assume` decides whether to
  * include those that might apply.
  */
-function schemasFor(input: RuleInput, schema: ExactObject, name: string, assume: boolean): ExactJson[] {
-  const declared = mapAt(schema, 'properties').get(name)
+function schemasFor(input: JsonSchemaRuleInput, schema: ExactObject, name: string, assume: boolean): ExactJson[] {
+  const declared = keywordMap(schema, 'properties').get(name)
   const found = declared === undefined ? [] : [declared]
   let isAdditional = declared === undefined
-  for (const [pattern, subschema] of mapAt(schema, 'patternProperties')) {
+  for (const [pattern, subschema] of keywordMap(schema, 'patternProperties')) {
     const matches = input.matches(pattern, name)
     if (matches ?? assume) found.push(subschema)
     if (matches ?? !assume) isAdditional = false
   }
-  return isAdditional ? [...found, ...valuesAt([schema], 'additionalProperties')] : found
+  return isAdditional ? [...found, ...keywordValues([schema], 'additionalProperties')] : found
 }
 
-function declaredProperties(input: RuleInput): SchemaDifference[] {
+function declaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
   const [read, written] = [namesIn([reader], 'properties'), namesIn(writers, 'properties')]
-  const branches = ['anyOf', 'oneOf'].flatMap((keyword) => listAt(reader, keyword))
+  const branches = ['anyOf', 'oneOf'].flatMap((keyword) => keywordList(reader, keyword))
   const evaluated = reader.has('unevaluatedProperties')
     ? namesIn(input.conjuncts([reader, ...branches]), 'properties')
     : read
@@ -51,9 +51,9 @@ function declaredProperties(input: RuleInput): SchemaDifference[] {
     input.budget.spend(writers.length)
     const path = `/properties/${pointerToken(name)}`
     const ours = schemasFor(input, reader, name, true)
-    if (ours.length === 0 && !evaluated.has(name)) ours.push(...valuesAt([reader], 'unevaluatedProperties'))
+    if (ours.length === 0 && !evaluated.has(name)) ours.push(...keywordValues([reader], 'unevaluatedProperties'))
     const theirs = writers.flatMap((writer) => schemasFor(input, writer, name, false))
-    if (theirs.length === 0) theirs.push(...valuesAt(writers, 'unevaluatedProperties'))
+    if (theirs.length === 0) theirs.push(...keywordValues(writers, 'unevaluatedProperties'))
     const found = ours.flatMap((schema) => input.compare(path, schema, theirs))
     const [first] = found
     if (first === undefined || (read.has(name) && written.has(name))) return found
@@ -83,14 +83,14 @@ function declaredProperties(input: RuleInput): SchemaDifference[] {
  * Compares `patternProperties` and `additionalProperties`. Patterns are matched by their text, and different patterns are assumed to
  * overlap.
  */
-function undeclaredProperties(input: RuleInput): SchemaDifference[] {
+function undeclaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
   const restKeyword = reader.has('additionalProperties') ? 'additionalProperties' : 'unevaluatedProperties'
   const rest = reader.get(restKeyword) ?? true
-  const additional = valuesAt(writers, 'additionalProperties')
-  const writtenRest = additional.length > 0 ? additional : valuesAt(writers, 'unevaluatedProperties')
-  const read = mapAt(reader, 'patternProperties')
-  const written = writers.flatMap((writer) => [...mapAt(writer, 'patternProperties')])
+  const additional = keywordValues(writers, 'additionalProperties')
+  const writtenRest = additional.length > 0 ? additional : keywordValues(writers, 'unevaluatedProperties')
+  const read = keywordMap(reader, 'patternProperties')
+  const written = writers.flatMap((writer) => [...keywordMap(writer, 'patternProperties')])
   const pathOf = (pattern: string): string => `/patternProperties/${pointerToken(pattern)}`
   const patterns = [...read].flatMap(([pattern, schema]) => {
     input.budget.spend(written.length)
@@ -115,11 +115,11 @@ function undeclaredProperties(input: RuleInput): SchemaDifference[] {
 }
 
 /** As in Confluent's registry, a property with a default may become required. */
-function requiredProperties(input: RuleInput): SchemaDifference[] {
-  const written = new Set(input.writers.flatMap((writer) => listAt(writer, 'required')))
-  return listAt(input.reader, 'required').flatMap((name) => {
+function requiredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
+  const written = new Set(input.writers.flatMap((writer) => keywordList(writer, 'required')))
+  return keywordList(input.reader, 'required').flatMap((name) => {
     if (typeof name !== 'string' || written.has(name)) return []
-    const property = mapAt(input.reader, 'properties').get(name) ?? true
+    const property = keywordMap(input.reader, 'properties').get(name) ?? true
     if (input.conjuncts([property]).some((schema) => schema.has('default'))) return []
     const description = 'the reader requires this property and has no default for it, and the writer may omit it'
     return jsonDifference('REQUIRED_ATTRIBUTE_ADDED', `/properties/${pointerToken(name)}`, description)
@@ -128,21 +128,21 @@ function requiredProperties(input: RuleInput): SchemaDifference[] {
 
 const DEPENDENCY_KEYWORDS = ['dependencies', 'dependentRequired', 'dependentSchemas']
 
-function dependencies(input: RuleInput): SchemaDifference[] {
+function dependencies(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
-  const required = new Set(writers.flatMap((writer) => listAt(writer, 'required')))
+  const required = new Set(writers.flatMap((writer) => keywordList(writer, 'required')))
   return DEPENDENCY_KEYWORDS.flatMap((keyword) =>
-    [...mapAt(reader, keyword)].flatMap(([name, dependency]) => {
+    [...keywordMap(reader, keyword)].flatMap(([name, dependency]) => {
       input.budget.spend(writers.length)
       const path = `/${keyword}/${pointerToken(name)}`
       const theirs = writers
-        .flatMap((writer) => DEPENDENCY_KEYWORDS.map((each) => mapAt(writer, each).get(name)))
+        .flatMap((writer) => DEPENDENCY_KEYWORDS.map((each) => keywordMap(writer, each).get(name)))
         .filter((each) => each !== undefined)
       if (!Array.isArray(dependency)) {
         const schemas = theirs.filter((each) => !Array.isArray(each))
         // A dependency applies only to objects. If the writer's declares another type, it is compared unchanged, as in Confluent's
         // registry.
-        const isOfOtherType = valuesAt(input.conjuncts(schemas), 'type').some(
+        const isOfOtherType = keywordValues(input.conjuncts(schemas), 'type').some(
           (type) => ![type].flat().includes('object'),
         )
         const object = isOfOtherType ? [] : [new ExactObject([['type', 'object']])]

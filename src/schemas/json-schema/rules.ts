@@ -5,7 +5,7 @@ import { type ExactJson, ExactNumber, type ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
 
 /** One of the reader's schemas, and the writer's schemas that all apply to the same value. */
-export interface RuleInput {
+export interface JsonSchemaRuleInput {
   readonly reader: ExactObject
   readonly writers: readonly ExactObject[]
   readonly isLenient: boolean
@@ -26,7 +26,7 @@ export function ruleName(keyword: string, change: string): string {
   return `${keyword.replace(/[A-Z]/g, '_$&').toUpperCase()}_${change}`
 }
 
-export function valuesAt(schemas: readonly ExactObject[], keyword: string): ExactJson[] {
+export function keywordValues(schemas: readonly ExactObject[], keyword: string): ExactJson[] {
   return schemas.map((schema) => schema.get(keyword)).filter((value) => value !== undefined)
 }
 
@@ -52,7 +52,7 @@ const numeric = ({ text }: ExactNumber): number | bigint => (/^-?\d{1,40}$/.test
  * Compares a pair of min and max keywords. `suffix` is `Length` for `minLength` and `maxLength`, `imum` for `minimum` and `maximum`,
  * and so on.
  */
-export function boundDifferences({ reader, writers }: RuleInput, suffix: string): SchemaDifference[] {
+export function boundDifferences({ reader, writers }: JsonSchemaRuleInput, suffix: string): SchemaDifference[] {
   return (['min', 'max'] as const).flatMap((side) => {
     const written = writers.flatMap((writer) => boundsOf(writer, side + suffix))
     return boundsOf(reader, side + suffix).flatMap(({ keyword, limit, isExclusive }) => {
@@ -75,7 +75,10 @@ export function boundDifferences({ reader, writers }: RuleInput, suffix: string)
 }
 
 /** Checks keywords for which inclusion is undecidable, by requiring one of the writer's schemas to have the same values as the reader. */
-export function unchangedKeywords(input: RuleInput, keywords: readonly [string, ...string[]]): SchemaDifference[] {
+export function changedKeywordDifferences(
+  input: JsonSchemaRuleInput,
+  keywords: readonly [string, ...string[]],
+): SchemaDifference[] {
   const { reader, writers } = input
   const [keyword] = keywords
   if (!reader.has(keyword)) return []
@@ -85,15 +88,15 @@ export function unchangedKeywords(input: RuleInput, keywords: readonly [string, 
   return jsonDifference(ruleName(keyword, change), `/${keyword}`, description)
 }
 
-export function stringDifferences(input: RuleInput): SchemaDifference[] {
-  return [...boundDifferences(input, 'Length'), ...unchangedKeywords(input, ['pattern'])]
+export function stringDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
+  return [...boundDifferences(input, 'Length'), ...changedKeywordDifferences(input, ['pattern'])]
 }
 
-export function numberDifferences(input: RuleInput, isInteger: boolean): SchemaDifference[] {
+export function numberDifferences(input: JsonSchemaRuleInput, isInteger: boolean): SchemaDifference[] {
   const bounds = boundDifferences(input, 'imum')
   const step = input.reader.get('multipleOf')
   if (!(step instanceof ExactNumber)) return bounds
-  const written = valuesAt(input.writers, 'multipleOf').filter((value) => value instanceof ExactNumber)
+  const written = keywordValues(input.writers, 'multipleOf').filter((value) => value instanceof ExactNumber)
   const isImplied = [...written.map(({ text }) => Number(text)), ...(isInteger ? [1] : [])].some(
     // Rounding absorbs binary fractions: 0.3 / 0.1 is not exactly 3.
     (multiple) => Number.isInteger(Number((multiple / Number(step.text)).toPrecision(15))),

@@ -20,14 +20,14 @@ import { type JsonKind, RECORD_DEPTH_MAX, type RecordCodec, InvalidRecordError }
 import type { SchemaSource } from '../schema.ts'
 import { packageScopeName, type ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
-import { indexedMessages, placeholdersOf } from './message-indexes.ts'
+import { indexedMessages, placeholderMessagesOf } from './message-indexes.ts'
 
 export function protobufCodec(source: SchemaSource): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
   const { registry } = schema
   return {
     decode: (payload) =>
-      refusedByLibrary(() => {
+      wrapLibraryErrors(() => {
         const reader = new BinaryReader(payload)
         const count = reader.sint32()
         if (count < 0 || count > RECORD_DEPTH_MAX) throw new InvalidRecordError('invalid message indexes')
@@ -45,7 +45,7 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
       const indexes = indexesOf(schema.file, type)
       const writer = new BinaryWriter()
       for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(number)
-      const bytes = refusedByLibrary(() => toBinary(type, fromJson(type, forLibrary(value), { registry })))
+      const bytes = wrapLibraryErrors(() => toBinary(type, fromJson(type, forLibrary(value), { registry })))
       return writer.raw(bytes).finish()
     },
     fieldKinds(column, name) {
@@ -68,8 +68,8 @@ function messageOfRecord(
   body: Uint8Array,
 ): { readonly type: DescMessage | undefined; readonly warning?: string } {
   const type = messageAt(schema, indexes)
-  const other = countTo(schema, indexes, (siblings) =>
-    placeholdersOf(schema.file, siblings).size > 0 ? indexedMessages(schema.file, siblings) : siblings,
+  const other = resolveMessageIndexes(schema, indexes, (siblings) =>
+    placeholderMessagesOf(schema.file, siblings).size > 0 ? indexedMessages(schema.file, siblings) : siblings,
   )
   if (type === undefined || other === undefined || other === type) return { type }
   const fits = declaresAllFields(type, body)
@@ -99,15 +99,15 @@ type Counting = (siblings: readonly DescriptorProto[]) => readonly DescriptorPro
 function messageAt(schema: ProtoSchema, indexes: readonly number[]): DescMessage | undefined {
   const asStored: Counting = (siblings) => indexedMessages(schema.file, siblings)
   return (
-    countTo(schema, indexes, asStored) ??
-    countTo(schema, indexes, (siblings) => asStored(siblings).filter((one) => !isMapEntry(one))) ??
-    countTo(schema, indexes, (siblings) => siblings)
+    resolveMessageIndexes(schema, indexes, asStored) ??
+    resolveMessageIndexes(schema, indexes, (siblings) => asStored(siblings).filter((one) => !isMapEntry(one))) ??
+    resolveMessageIndexes(schema, indexes, (siblings) => siblings)
   )
 }
 
 const isMapEntry = ({ options }: DescriptorProto): boolean => options?.mapEntry === true
 
-function countTo(
+function resolveMessageIndexes(
   { file, registry }: ProtoSchema,
   indexes: readonly number[],
   counted: Counting,
@@ -175,7 +175,7 @@ function forLibrary(value: ExactJson): JsonValue {
 }
 
 /** The library reports bad input with plain Errors, which name the field. */
-function refusedByLibrary<T>(work: () => T): T {
+function wrapLibraryErrors<T>(work: () => T): T {
   try {
     return work()
   } catch (error) {

@@ -13,7 +13,7 @@ import { StepBudget } from '../errors.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { declaredOneof, packageScopeName, protoScopes } from './file.ts'
 import type { ProtoSchema } from './load.ts'
-import { placeholdersOf } from './message-indexes.ts'
+import { placeholderMessagesOf } from './message-indexes.ts'
 
 /** Groups of wire-compatible scalar types. A type that is not listed is compatible only with itself. */
 const WIRE_GROUPS: readonly (readonly FieldType[])[] = [
@@ -55,7 +55,7 @@ class Comparison {
       return [{ rule: 'PACKAGE_CHANGED', path: '(package)', description }]
     }
     for (const { name, messages } of protoScopes(written)) {
-      const placeholders = placeholdersOf(this.#writer.file, messages)
+      const placeholders = placeholderMessagesOf(this.#writer.file, messages)
       for (const one of messages) {
         if (one.options?.mapEntry || placeholders.has(one)) continue
         this.#compareLater(`${name}.${one.name}`, `${name}.${one.name}`)

@@ -54,7 +54,7 @@ export const isCustomOption = ({ path }: ProtoOption): boolean => path.some((par
  * ones, because building the registry needs the standard ones. An undefined option stays only in the text, as in Confluent's
  * registry.
  */
-export function interpretOptions(
+export function interpretProtoOptions(
   file: ProtoFile,
   context: { readonly symbols: ProtoSymbols; readonly lenient: boolean; readonly registry?: Registry },
 ): void {
@@ -140,8 +140,8 @@ function defaultValueText(
   throw new Error(`${quoteExcerpt(text)} is not a value of the field's type (${type})`)
 }
 
-/** The inverse of `interpretOptions`: recovers the written options of a file that was given as a descriptor. */
-export function recoverOptions(file: ProtoFile, registry: Registry): void {
+/** The inverse of `interpretProtoOptions`: recovers the written options of a file that was given as a descriptor. */
+export function recoverProtoOptions(file: ProtoFile, registry: Registry): void {
   for (const { element, schema } of optionSites(file.proto)) {
     const text = element.options === undefined ? '' : toText(schema, element.options, { registry })
     const value = parseOptionValue(new ProtoTokens(`{${text}}`))

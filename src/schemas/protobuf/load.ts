@@ -2,11 +2,11 @@
 
 import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { inReference, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import { withReferenceContext, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { isProtoDescriptor, type SchemaParseOptions, type SchemaSource } from '../schema.ts'
 import { builtInProtoFile } from './built-ins.ts'
 import { ProtoFile } from './file.ts'
-import { interpretOptions, isCustomOption, recoverOptions } from './interpret.ts'
+import { interpretProtoOptions, isCustomOption, recoverProtoOptions } from './interpret.ts'
 import { linkProtoFile, ProtoSymbols } from './link.ts'
 import { parseProtoText } from './parse.ts'
 import { printProtoFile } from './print.ts'
@@ -53,19 +53,19 @@ class ProtoLoader {
     }
     symbols.declare(file)
     linkProtoFile(file, symbols, visible)
-    interpretOptions(file, { symbols, lenient })
+    interpretProtoOptions(file, { symbols, lenient })
     validateProtoFile(file, symbols, lenient)
     this.#files.set(name, file)
     // The custom options of an imported file affect nothing that the registry returns or decodes.
     if (name === ROOT_NAME && [...file.options.values()].flat().some(isCustomOption)) {
-      interpretOptions(file, { symbols, lenient, registry: this.registry() })
+      interpretProtoOptions(file, { symbols, lenient, registry: this.registry() })
     }
     return file
   }
 
   registry(...more: FileDescriptorProto[]): FileRegistry {
     const file = [...[...this.#files.values()].map(({ proto }) => proto), ...more]
-    return refusedByLibrary(() => createFileRegistry(create(FileDescriptorSetSchema, { file })))
+    return wrapLibraryErrors(() => createFileRegistry(create(FileDescriptorSetSchema, { file })))
   }
 
   #imports(file: ProtoFile): ProtoFile[] {
@@ -85,7 +85,7 @@ class ProtoLoader {
     if (content === undefined) {
       return importer.fail(`the import ${quoteExcerpt(path)} is not built in; add a reference with this name`, path)
     }
-    return inReference(path, () => {
+    return withReferenceContext(path, () => {
       if (typeof content === 'string') return this.load(path, content, true)
       const file = new ProtoFile(content)
       this.#imports(file)
@@ -98,7 +98,7 @@ class ProtoLoader {
   /** A descriptor is printed and parsed again, so that it is validated like text and equals the text that is stored. */
   #descriptorAsText(name: string, text: string): string | undefined {
     if (!isProtoDescriptor(text)) return undefined
-    const proto = refusedByLibrary(
+    const proto = wrapLibraryErrors(
       () => fromBinary(FileDescriptorProtoSchema, Buffer.from(text, 'base64')),
       'line 1: neither .proto text nor a base64 FileDescriptorProto: ',
     )
@@ -106,15 +106,15 @@ class ProtoLoader {
     const file = new ProtoFile(proto)
     this.#imports(file)
     const registry = this.registry(proto)
-    return refusedByLibrary(() => {
-      recoverOptions(file, registry)
+    return wrapLibraryErrors(() => {
+      recoverProtoOptions(file, registry)
       return printProtoFile(file, 'stored')
     })
   }
 }
 
 /** The library reports bad input with plain Errors. */
-function refusedByLibrary<T>(work: () => T, prefix = 'invalid descriptor: '): T {
+function wrapLibraryErrors<T>(work: () => T, prefix = 'invalid descriptor: '): T {
   try {
     return work()
   } catch (error) {

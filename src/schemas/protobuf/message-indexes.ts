@@ -11,14 +11,14 @@ type Messages = readonly DescriptorProto[]
 
 const PLACEHOLDER_SUFFIX = /_Placeholder_*$/
 
-export function placeholderFor(message: DescriptorProto, siblings: Messages): DescriptorProto {
+export function placeholderMessageFor(message: DescriptorProto, siblings: Messages): DescriptorProto {
   let name = `${message.name}_Placeholder`
   while (siblings.some((sibling) => sibling.name === name)) name += '_'
   return create(DescriptorProtoSchema, { name })
 }
 
 /** Maps each placeholder among the siblings to the implicit message whose index it reserves. */
-export function placeholdersOf(file: ProtoFile, siblings: Messages): Map<DescriptorProto, DescriptorProto> {
+export function placeholderMessagesOf(file: ProtoFile, siblings: Messages): Map<DescriptorProto, DescriptorProto> {
   const implicit = new Map(siblings.filter((one) => file.implicitMessages.has(one)).map((one) => [one.name, one]))
   const placeholders = new Map<DescriptorProto, DescriptorProto>()
   for (const one of siblings) {
@@ -34,7 +34,7 @@ export function placeholdersOf(file: ProtoFile, siblings: Messages): Map<Descrip
 
 /** Returns the sibling messages in message-index order, with placeholders resolved. */
 export function indexedMessages(file: ProtoFile, siblings: Messages): DescriptorProto[] {
-  const placeholders = placeholdersOf(file, siblings)
+  const placeholders = placeholderMessagesOf(file, siblings)
   return siblings.filter((one) => !file.implicitMessages.has(one)).map((one) => placeholders.get(one) ?? one)
 }
 

@@ -13,7 +13,7 @@ import {
   type ProtoFile,
   type TypeNameKey,
 } from './file.ts'
-import { placeholderFor, placeholdersOf } from './message-indexes.ts'
+import { placeholderMessageFor, placeholderMessagesOf } from './message-indexes.ts'
 import { commaBlock, indentLines, printOptionValue } from './options.ts'
 import { protoStringLiteral } from './tokens.ts'
 
@@ -67,11 +67,11 @@ class Siblings {
       index < lastWritten && owned.has(message) && !file.implicitMessages.has(message)
     let ordered = messages
     if (layout === 'comparable') {
-      const placeholders = placeholdersOf(file, messages)
+      const placeholders = placeholderMessagesOf(file, messages)
       ordered = messages.filter((message) => !owned.has(message) && !placeholders.has(message))
     } else if (layout === 'stored' && messages.some(needsPlaceholder)) {
       ordered = messages
-        .map((one, index) => (needsPlaceholder(one, index) ? placeholderFor(one, messages) : one))
+        .map((one, index) => (needsPlaceholder(one, index) ? placeholderMessageFor(one, messages) : one))
         .filter((message) => !owned.has(message))
     }
     this.#pending = [...ordered.entries()].filter(([, message]) => !owned.has(message)).reverse()

@@ -1,8 +1,14 @@
 // The worker thread's side of `codecs.ts`: keeps the codecs of recent schemas, and runs batches of records through them.
 
-import { TooComplexError } from '../errors.ts'
+import { SchemaTooComplexError } from '../errors.ts'
 import type { SchemaSource } from '../schema.ts'
-import { type DecodedRecord, objectOfCells, parseRecordJson, type RecordCodec, InvalidRecordError } from './codec.ts'
+import {
+  type DecodedRecord,
+  csvRowToJsonObject,
+  parseRecordJson,
+  type RecordCodec,
+  InvalidRecordError,
+} from './codec.ts'
 
 export type RecordResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string }
 
@@ -15,7 +21,7 @@ const CACHED_CHARACTERS_MAX = 2 * 1024 * 1024
 const RECORD_CHARACTERS_MAX = 16 * 1024 * 1024
 const JOB_CHARACTERS_MAX = 4 * 1024 * 1024
 
-export class RecordBatches {
+export class RecordCodecRunner {
   readonly #codecs = new Map<string, RecordCodec>()
   #characters = 0
 
@@ -24,7 +30,7 @@ export class RecordBatches {
     const decode = (payload: Uint8Array): DecodedRecord => {
       const decoded = codec.decode(payload)
       if (decoded.json.length <= RECORD_CHARACTERS_MAX) return decoded
-      throw new TooComplexError(`its JSON has more than ${RECORD_CHARACTERS_MAX} characters`)
+      throw new SchemaTooComplexError(`its JSON has more than ${RECORD_CHARACTERS_MAX} characters`)
     }
     const results: RecordResult<DecodedRecord>[] = []
     let characters = 0
@@ -46,7 +52,7 @@ export class RecordBatches {
     const valueOf = (input: RecordInput) =>
       typeof input === 'string'
         ? parseRecordJson(input)
-        : objectOfCells(input, (name) => codec.fieldKinds(name, message))
+        : csvRowToJsonObject(input, (name) => codec.fieldKinds(name, message))
     // Copy the result, because posting a view of a pooled buffer would clone the whole pool.
     return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message))))
   }
@@ -81,7 +87,8 @@ function attempt<T>(work: () => T): RecordResult<T> {
   try {
     return { ok: true, value: work() }
   } catch (error) {
-    if (error instanceof TooComplexError) return { ok: false, error: `the record is too complex: ${error.message}` }
+    if (error instanceof SchemaTooComplexError)
+      return { ok: false, error: `the record is too complex: ${error.message}` }
     if (error instanceof InvalidRecordError) return { ok: false, error: error.message }
     throw error
   }

@@ -49,7 +49,7 @@ export function parseRecordJson(text: string, path = ''): ExactJson {
 }
 
 /** Converts a CSV row to a JSON object. Text that fits none of a field's kinds stays a string, for the codec to reject. */
-export function objectOfCells(
+export function csvRowToJsonObject(
   cells: ReadonlyMap<string, string>,
   kindsOf: (name: string) => readonly JsonKind[] | undefined,
 ): ExactObject {

@@ -5,7 +5,7 @@ import protobufjs from 'protobufjs'
 import { parseIsoTimestamp, printIsoTimestamp } from '../avro/time-text.ts'
 import type { SchemaSource, SchemaType } from '../schema.ts'
 import { SchemaFuzzer } from '../testing/fuzz.ts'
-import { inlineSchemaEnv, valueOf } from '../testing/inline.ts'
+import { inlineSchemaEnv, unwrapSchemaResult } from '../testing/inline.ts'
 import type { RecordInput } from './batches.ts'
 import { recordCodecs } from './codecs.ts'
 import { framedPayload, frameWithSchemaId, readSchemaId } from './framing.ts'
@@ -25,12 +25,12 @@ const cells = (row: Record<string, string>) => new Map(Object.entries(row))
 
 /** Returns the decoded JSON, or the error message. */
 async function decode(schema: SchemaSource, payload: Uint8Array): Promise<string | undefined> {
-  const [result] = valueOf(await codecs.decode(schema, [payload]))
+  const [result] = unwrapSchemaResult(await codecs.decode(schema, [payload]))
   return result?.ok ? result.value.json : result?.error
 }
 
 async function encode(schema: SchemaSource, input: RecordInput, message?: string): Promise<Buffer> {
-  const [result] = valueOf(await codecs.encode(schema, [input], message))
+  const [result] = unwrapSchemaResult(await codecs.encode(schema, [input], message))
   if (!result?.ok) throw new Error(result?.error)
   return Buffer.from(result.value)
 }
@@ -169,7 +169,7 @@ describe('Protobuf records', () => {
     const read = async (before: string, y: number, ...payload: number[]) => {
       const text = `message E { map<bool, bool> m = 1; ${before}
         message X { optional int32 x = 1; } message Y { optional int32 y = ${y}; } }`
-      const [result] = valueOf(await codecs.decode(source('PROTOBUF', text), [Buffer.from(payload)]))
+      const [result] = unwrapSchemaResult(await codecs.decode(source('PROTOBUF', text), [Buffer.from(payload)]))
       assert.ok(result?.ok)
       return result.value
     }

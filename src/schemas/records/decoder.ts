@@ -158,7 +158,8 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
 }
 
 /** Whether the key or value appears to carry a schema id. */
-export const isFramed = (record: FramedRecord, part: RecordPart): boolean => frameOf(record, part) !== undefined
+export const hasSchemaIdFraming = (record: FramedRecord, part: RecordPart): boolean =>
+  frameOf(record, part) !== undefined
 
 function frameOf(
   record: FramedRecord,

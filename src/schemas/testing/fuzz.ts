@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { Prng } from '../../env/sim/prng.ts'
 import { avroCodec } from '../avro/codec.ts'
 import { avroFormat } from '../avro/format.ts'
-import { InvalidSchemaError, TooComplexError } from '../errors.ts'
+import { InvalidSchemaError, SchemaTooComplexError } from '../errors.ts'
 import { parseExactJson, printExactJson } from '../exact-json.ts'
 import type { SchemaFormat } from '../format.ts'
 import { createJsonSchemaFormat } from '../json-schema/format.ts'
@@ -70,14 +70,14 @@ export class SchemaFuzzer {
   #schema<T>(format: SchemaFormat<T>, original: SchemaSource, text: string): void {
     const parse = (each: string, lenient = false): T => format.parse({ ...original, text: each }, { lenient })
     const compare = (reader: T, writer: T) =>
-      orRefused(() => format.differences({ reader, writer, policy: undefined }), TooComplexError)
+      orRefused(() => format.differences({ reader, writer, policy: undefined }), SchemaTooComplexError)
     const imported = orRefused(() => parse(text, true), InvalidSchemaError)
     if (imported !== undefined) {
       const before = parse(original.text)
       compare(imported, before)
       compare(before, imported)
     }
-    const parsed = orRefused(() => parse(text), InvalidSchemaError, TooComplexError)
+    const parsed = orRefused(() => parse(text), InvalidSchemaError, SchemaTooComplexError)
     this.counts[parsed === undefined ? 'refused' : 'accepted'] += 1
     if (parsed === undefined) return
     const canonical = format.canonical(parsed)

@@ -11,7 +11,7 @@ export function inlineSchemaEnv(): SchemaEnv {
   return { host, workers: simWorkers(host), timers: { after: () => never, soon: () => never } }
 }
 
-export function valueOf<T>(result: SchemaResult<T>): T {
+export function unwrapSchemaResult<T>(result: SchemaResult<T>): T {
   if (!result.ok) throw new Error(result.problem.message)
   return result.value
 }

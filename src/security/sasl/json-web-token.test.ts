@@ -3,10 +3,10 @@ import { constants, generateKeyPairSync, type KeyObject, sign } from 'node:crypt
 import { test } from 'node:test'
 import { Prng } from '../../env/sim/prng.ts'
 import { readBearerToken } from './bearer.ts'
-import { TokenKeySet, type TokenRules } from './json-web-token.ts'
+import { TokenKeySet, type JwtValidationRules } from './json-web-token.ts'
 
 const NOW_MS = 1_800_000_000_000
-const RULES: TokenRules = { issuer: '', audiences: [], nameClaim: 'sub', skewMs: 30_000 }
+const RULES: JwtValidationRules = { issuer: '', audiences: [], nameClaim: 'sub', skewMs: 30_000 }
 const keySet = (...keys: readonly unknown[]) => new TokenKeySet(new TextEncoder().encode(JSON.stringify({ keys })))
 const base64 = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
 
@@ -43,7 +43,7 @@ test('the example token of RFC 7515, A.3 is verified', async () => {
 
 test('a token is accepted only with the expected issuer and audience, and within its validity period', async () => {
   const strict = { ...RULES, issuer: 'https://id', audiences: ['kafka'] }
-  const check = async (token: string, rules: TokenRules = strict) => {
+  const check = async (token: string, rules: JwtValidationRules = strict) => {
     const verdict = await KEYS.verify(token, rules, NOW_MS)
     return verdict.ok ? verdict.user : verdict.why
   }

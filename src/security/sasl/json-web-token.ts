@@ -14,7 +14,7 @@ import {
 } from 'jose'
 import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 
-export interface TokenRules {
+export interface JwtValidationRules {
   /** The expected issuer and audiences. An empty value accepts any. */
   readonly issuer: string
   readonly audiences: readonly string[]
@@ -39,7 +39,7 @@ interface RejectedToken {
   readonly mayBeNewer?: true
 }
 
-export type TokenVerdict = VerifiedToken | RejectedToken
+export type JwtVerificationResult = VerifiedToken | RejectedToken
 
 /** Only asymmetric algorithms are accepted. With `none` or an HMAC, anyone who can read the key set could forge tokens. */
 const ALGORITHMS = [
@@ -71,7 +71,7 @@ export class TokenKeySet {
   }
 
   /** Keys that the token itself names or carries (`jku`, `x5u`, `jwk`) are ignored: a forger would name its own. */
-  async verify(token: string, rules: TokenRules, nowMs: number): Promise<TokenVerdict> {
+  async verify(token: string, rules: JwtValidationRules, nowMs: number): Promise<JwtVerificationResult> {
     const decoded = decode(token)
     if (decoded === undefined) return rejected('is not a signed JWT')
     const { header, claims } = decoded
@@ -135,9 +135,9 @@ async function* matching(find: KeyFinder, header: JWSHeaderParameters): AsyncGen
 async function verifyWith(
   key: CryptoKey,
   token: string,
-  { issuer, audiences, nameClaim, skewMs }: TokenRules,
+  { issuer, audiences, nameClaim, skewMs }: JwtValidationRules,
   nowMs: number,
-): Promise<TokenVerdict | undefined> {
+): Promise<JwtVerificationResult | undefined> {
   try {
     const { payload } = await jwtVerify(token, key, {
       algorithms: ALGORITHMS,
@@ -165,7 +165,7 @@ async function verifyWith(
  * Whether the claims would pass with a valid signature. This keeps a client that knows neither issuer nor audience from triggering
  * JWKS fetches.
  */
-function couldPass({ exp, iss, aud }: JWTPayload, rules: TokenRules, nowMs: number): boolean {
+function couldPass({ exp, iss, aud }: JWTPayload, rules: JwtValidationRules, nowMs: number): boolean {
   const { issuer, audiences, skewMs } = rules
   if (typeof exp !== 'number' || nowMs >= exp * 1000 + skewMs) return false
   if (issuer !== '' && iss !== issuer) return false

@@ -16,5 +16,5 @@ export function readPlainToken(token: Uint8Array): PlainLogin | undefined {
   return { user, password }
 }
 
-export const plainToken = ({ user, password }: PlainLogin): Uint8Array =>
+export const encodeSaslPlainMessage = ({ user, password }: PlainLogin): Uint8Array =>
   new TextEncoder().encode(`\0${user}\0${password}`)

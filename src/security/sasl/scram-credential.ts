@@ -70,7 +70,7 @@ export function credentialOf(
 }
 
 /** Whether the credential that a client authenticated with is still one of the user's current credentials. */
-export function countsStill(
+export function isScramCredentialCurrent(
   shown: ScramCredential,
   known: ReadonlyMap<ScramMechanism, ScramCredential> | undefined,
 ): boolean {
@@ -84,17 +84,20 @@ export function countsStill(
 
 /**
  * Builds a salt like those of Kafka's tools, a random number in base 36, so that it reveals neither where a user was created nor
- * whether the user exists (`decoyOf`). `random` must have at least 17 bytes.
+ * whether the user exists (`decoyScramCredential`). `random` must have at least 17 bytes.
  */
-export function saltOf(random: Uint8Array): Uint8Array {
+export function scramSaltFrom(random: Uint8Array): Uint8Array {
   const number = BigInt(`0x${Buffer.from(random).toString('hex')}`)
   return new TextEncoder().encode(BigInt.asUintN(SALT_BITS, number).toString(36))
 }
 
 /** Salts a new password for every SCRAM mechanism, each with its own salt. */
-export function saltedForAll(password: string, random: (bytes: number) => Uint8Array): readonly SaltedPassword[] {
+export function saltPasswordForAllMechanisms(
+  password: string,
+  random: (bytes: number) => Uint8Array,
+): readonly SaltedPassword[] {
   return (Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]).map((mechanism) => {
-    const options = { salt: saltOf(random(SALT_BYTES)), iterations: SCRAM_ITERATIONS.min }
+    const options = { salt: scramSaltFrom(random(SALT_BYTES)), iterations: SCRAM_ITERATIONS.min }
     return { mechanism, ...options, saltedPassword: saltPassword(mechanism, password, options) }
   })
 }
@@ -103,10 +106,10 @@ export function saltedForAll(password: string, random: (bytes: number) => Uint8A
  * Returns a fake credential for an unknown user, which no password matches. It is deterministic for a given name and secret `seed`,
  * so a client cannot distinguish an unknown user from a wrong password.
  */
-export function decoyOf(mechanism: ScramMechanism, seed: Uint8Array, user: string): ScramCredential {
+export function decoyScramCredential(mechanism: ScramMechanism, seed: Uint8Array, user: string): ScramCredential {
   const part = (what: string): Uint8Array => hmac(mechanism, seed, `${mechanism} ${what} ${user}`)
   return {
-    salt: saltOf(part('salt')),
+    salt: scramSaltFrom(part('salt')),
     iterations: SCRAM_ITERATIONS.min,
     storedKey: part('stored key'),
     serverKey: part('server key'),

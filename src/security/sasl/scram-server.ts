@@ -19,7 +19,7 @@ export interface ScramServerOptions {
   readonly credentialOf: (asked: Pick<ClientFirst, 'user' | 'isToken'>) => ScramCredential
 }
 
-export type ScramAnswer =
+export type ScramStepResult =
   | { readonly kind: 'goes-on'; readonly text: string }
   | {
       readonly kind: 'proven'
@@ -36,17 +36,17 @@ export type ScramAnswer =
 const WRONG_TOKEN =
   'there is no such delegation token, or its HMAC is wrong; delegation.token.secret.key must be the same on all nodes'
 
-interface Begun {
+interface PendingExchange {
   readonly first: ClientFirst
   readonly credential: ScramCredential
   readonly answered: string
 }
 
-const refused = (why: string): ScramAnswer => ({ kind: 'refused', why })
+const refused = (why: string): ScramStepResult => ({ kind: 'refused', why })
 
 export class ScramServer {
   readonly #options: ScramServerOptions
-  #begun: Begun | undefined
+  #begun: PendingExchange | undefined
   #ended = false
 
   constructor(options: ScramServerOptions) {
@@ -54,14 +54,14 @@ export class ScramServer {
   }
 
   /** Processes the client's next message. */
-  step(text: string): ScramAnswer {
+  step(text: string): ScramStepResult {
     if (this.#ended) return refused('a SCRAM message arrived after the final one')
     if (this.#begun === undefined) return this.#begin(text)
     this.#ended = true
     return this.#prove(text, this.#begun)
   }
 
-  #begin(text: string): ScramAnswer {
+  #begin(text: string): ScramStepResult {
     const first = readClientFirst(text)
     if (first === undefined) return refused('the first SCRAM message is malformed')
     const { user, authorizationId } = first
@@ -75,7 +75,7 @@ export class ScramServer {
     return { kind: 'goes-on', text: answered }
   }
 
-  #prove(text: string, { first, credential, answered }: Begun): ScramAnswer {
+  #prove(text: string, { first, credential, answered }: PendingExchange): ScramStepResult {
     const { mechanism } = this.#options
     const last = readClientFinal(text)
     if (last === undefined) return refused('the final SCRAM message is malformed')

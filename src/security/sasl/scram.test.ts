@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Prng } from '../../env/sim/prng.ts'
-import { plainToken, readPlainToken } from './plain.ts'
+import { encodeSaslPlainMessage, readPlainToken } from './plain.ts'
 import { ScramClient } from './scram-client.ts'
 import {
   clientKeyOf,
   credentialOf,
-  decoyOf,
+  decoyScramCredential,
   hmac,
-  saltOf,
+  scramSaltFrom,
   saltPassword,
   type ScramCredential,
   type ScramMechanism,
@@ -83,7 +83,7 @@ test('only the correct password authenticates, for any user name', () => {
   for (const mechanism of MECHANISMS) {
     for (const [i, user] of odd.entries()) {
       const password = odd[(i + 3) % odd.length]!
-      const credential = made(mechanism, password, saltOf(new Uint8Array(17).fill(i)))
+      const credential = made(mechanism, password, scramSaltFrom(new Uint8Array(17).fill(i)))
       const known = (name: string): ScramCredential => {
         assert.equal(name, user)
         return credential
@@ -97,7 +97,7 @@ test('only the correct password authenticates, for any user name', () => {
 test('authentication fails if any character of a message is changed', () => {
   const random = new Prng('changed')
   const mechanism = 'SCRAM-SHA-256'
-  const credential = made(mechanism, 'secret', saltOf(random.bytes(17)))
+  const credential = made(mechanism, 'secret', scramSaltFrom(random.bytes(17)))
   const side = { user: 'alice', password: 'secret' }
   for (let round = 0; round < 60; round++) {
     const changed = round % 2
@@ -120,7 +120,7 @@ test('authentication fails if any character of a message is changed', () => {
 /** Returns the server's result for a client that knows the password and sends this final message. */
 function endedWith(withoutProof: string, begin = 'n,,'): string {
   const mechanism = 'SCRAM-SHA-256'
-  const credential = made(mechanism, 'b', saltOf(new Uint8Array(17).fill(3)))
+  const credential = made(mechanism, 'b', scramSaltFrom(new Uint8Array(17).fill(3)))
   const server = new ScramServer({ mechanism, nonce: 'def', credentialOf: () => credential })
   const first = server.step(`${begin}n=a,r=abc`)
   if (first.kind !== 'goes-on') return first.kind
@@ -147,10 +147,10 @@ test('even with the right password, a client must finish the exchange that it be
 test('an unknown user is indistinguishable from a wrong password, on every attempt', () => {
   const seed = new Uint8Array(32).fill(7)
   for (const mechanism of MECHANISMS) {
-    const decoy = decoyOf(mechanism, seed, 'nobody')
-    const real = made(mechanism, 'a', saltOf(new Uint8Array(17).fill(200)))
-    assert.deepEqual(decoyOf(mechanism, seed, 'nobody'), decoy)
-    assert.notDeepEqual(decoyOf(mechanism, seed, 'nobodx').salt, decoy.salt)
+    const decoy = decoyScramCredential(mechanism, seed, 'nobody')
+    const real = made(mechanism, 'a', scramSaltFrom(new Uint8Array(17).fill(200)))
+    assert.deepEqual(decoyScramCredential(mechanism, seed, 'nobody'), decoy)
+    assert.notDeepEqual(decoyScramCredential(mechanism, seed, 'nobodx').salt, decoy.salt)
     assert.match(Buffer.from(decoy.salt).toString(), /^[0-9a-z]{20,26}$/)
     assert.match(Buffer.from(real.salt).toString(), /^[0-9a-z]{20,26}$/)
     assert.equal(decoy.storedKey.length, real.storedKey.length)
@@ -189,7 +189,7 @@ test('malformed SCRAM messages are rejected', () => {
 })
 
 test('PLAIN carries a name and a password, and rejects another authorization id', () => {
-  const token = plainToken({ user: 'ä', password: 'p=,' })
+  const token = encodeSaslPlainMessage({ user: 'ä', password: 'p=,' })
   assert.deepEqual(readPlainToken(token), { user: 'ä', password: 'p=,' })
   const read = (text: string) => readPlainToken(Buffer.from(text, 'latin1'))
   assert.deepEqual(read('a\0a\0b'), { user: 'a', password: 'b' })

@@ -1,8 +1,8 @@
 // Generates random ACLs and authorization queries, for comparison with Kafka's own authorizer. A scenario has a few ACLs and 500
 // queries. Names, principals and hosts come from small, similar sets, so that most queries match several ACLs.
 
-import { below, pick, type Random, seeded } from '../../protocol/testing/random.ts'
-import { type AclBinding, PatternType, Permission, WILDCARD } from '../acl-binding.ts'
+import { randomIntBelow, pick, type Random, mulberry32 } from '../../protocol/testing/random.ts'
+import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../acl-binding.ts'
 import { AclIndex } from '../acl-index.ts'
 import { ANONYMOUS } from '../principal.ts'
 import { AclOperation, AclResource } from '../rights.ts'
@@ -11,7 +11,7 @@ import { AclAuthorizer } from '../acl-authorizer.ts'
 export const SCENARIOS = 200
 const QUESTIONS = 500
 
-export interface Question {
+export interface AuthorizationQuery {
   readonly principal: string
   readonly host: string
   readonly operation: AclOperation
@@ -24,7 +24,7 @@ export interface Scenario {
   readonly superusers: readonly string[]
   readonly allowsUnruled: boolean
   readonly rules: readonly AclBinding[]
-  readonly questions: readonly Question[]
+  readonly questions: readonly AuthorizationQuery[]
 }
 
 const PRINCIPALS = ['User:a', 'User:b', 'User:c:d', 'Group:a'] as const
@@ -40,7 +40,7 @@ const NAME_MAX = 6
  * mistakes the wildcard for a prefix and skips its ACLs, including Deny ones.
  */
 function name(random: Random): string {
-  const length = 1 + below(random, NAME_MAX)
+  const length = 1 + randomIntBelow(random, NAME_MAX)
   const text = Array.from({ length }, () => pick(random, CHARACTERS)).join('')
   return text.replace(/^\*+(?=.)/u, 'a')
 }
@@ -49,23 +49,23 @@ function rule(random: Random): AclBinding {
   const isForAll = random() < 0.1
   return {
     resourceType: pick(random, RESOURCES),
-    resourceName: isForAll ? WILDCARD : name(random),
+    resourceName: isForAll ? ACL_WILDCARD : name(random),
     patternType: isForAll || random() < 0.4 ? PatternType.literal : PatternType.prefixed,
     principal: random() < 0.3 ? 'User:*' : pick(random, PRINCIPALS),
-    host: random() < 0.6 ? WILDCARD : pick(random, HOSTS),
+    host: random() < 0.6 ? ACL_WILDCARD : pick(random, HOSTS),
     operation: random() < 0.2 ? 2 : pick(random, OPERATIONS),
     permission: random() < 0.25 ? Permission.deny : Permission.allow,
   }
 }
 
 export function scenario(seed: number): Scenario {
-  const random = seeded(seed)
+  const random = mulberry32(seed)
   const count = pick(random, [0, 3, 10, 40, 200])
   const rules = Array.from({ length: count }, () => rule(random))
   const names = [...rules.map(({ resourceName }) => resourceName), name(random)]
-  const longer = (near: string): string => (near === WILDCARD ? '' : near) + name(random)
-  const question = (): Question => {
-    const near = names[below(random, names.length)]!
+  const longer = (near: string): string => (near === ACL_WILDCARD ? '' : near) + name(random)
+  const question = (): AuthorizationQuery => {
+    const near = names[randomIntBelow(random, names.length)]!
     return {
       principal: pick(random, PRINCIPALS),
       host: pick(random, HOSTS),
@@ -91,7 +91,7 @@ export function decisions({ superusers, allowsUnruled, rules, questions }: Scena
     allowsUnruled,
     onRefused: () => undefined,
   })
-  const decide = ({ principal, host, operation, resourceType, name: asked }: Question): boolean => {
+  const decide = ({ principal, host, operation, resourceType, name: asked }: AuthorizationQuery): boolean => {
     const colon = principal.indexOf(':')
     const who = { type: principal.slice(0, colon), name: principal.slice(colon + 1) }
     const requester = { ...ASKER, principal: who, clientHost: host === LOOPBACK ? '::1' : host }
@@ -104,5 +104,5 @@ export function decisions({ superusers, allowsUnruled, rules, questions }: Scena
 const ASKER = { principal: ANONYMOUS, clientHost: '', listener: 'PLAINTEXT' }
 
 /** Packs the binary digits into hexadecimal, four per character. */
-export const packed = (digits: string): string =>
+export const packBitsAsHex = (digits: string): string =>
   digits.replace(/.{1,4}/g, (four) => Number.parseInt(four.padEnd(4, '0'), 2).toString(16))

@@ -10,7 +10,7 @@ import { callMember, type JoinRequest, type MemberResponse } from '../../peers/m
 import { type DialContext, dialMember, HandshakeError } from '../../peers/transport/client-lane.ts'
 import { type Encryption, transportEncryption } from '../../peers/transport/encryption.ts'
 import { NONCE_BYTES } from '../../peers/transport/handshake-messages.ts'
-import { reachFaultOf, unreachedText } from '../../peers/transport/unreached.ts'
+import { connectFaultOf, describeConnectFault } from '../../peers/transport/unreached.ts'
 import type { Env } from '../../env/env.ts'
 import { type NetAddress, NetError, NO_ENCRYPTION, OTHER_KEY } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -139,7 +139,7 @@ async function ask(context: DialContext, seed: NetAddress, request: JoinRequest)
     if (error.code === NO_ENCRYPTION) {
       return { kind: 'unusable', reason: `it has no cluster secret for TLS, or ${NOT_RAFT}` }
     }
-    return { kind: 'retry', reason: unreachedText(reachFaultOf(error.code), seed, error.message) }
+    return { kind: 'retry', reason: describeConnectFault(connectFaultOf(error.code), seed, error.message) }
   }
 }
 

@@ -7,7 +7,7 @@ import { writeMemberFile } from '../../peers/membership/member-file.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { SIM_SECRET, SimCluster } from '../testing/sim-cluster.ts'
-import { identify } from './node-identity.ts'
+import { resolveNodeIdentity } from './node-identity.ts'
 
 const raft = { host: '0.0.0.0', port: 9192 }
 const peers = [1, 2, 3].map((id) => ({ nodeId: asNodeId(id), host: `n${id}`, port: 9192 }))
@@ -25,7 +25,7 @@ async function identified(cluster: ClusterOptions, owner?: number) {
       await writeMemberFile(disk, '/data', { nodeId: asNodeId(owner), peers, list })
     }
     const env = { disk, log: { ...log, warn: (text: string) => void warnings.push(text) } }
-    return identify({ cluster }, env, '/data')
+    return resolveNodeIdentity({ cluster }, env, '/data')
   }
   const { nodeId } = await simulation.settle(start(), { withinMs: 10_000 })
   return { nodeId, warnings }

@@ -5,7 +5,7 @@ import { type MemberFile, readMemberFile } from '../../peers/membership/member-f
 import type { Env } from '../../env/env.ts'
 import { type ClusterOptions, founderOf, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
-import { setAside } from './set-aside.ts'
+import { setAsideNodeData } from './set-aside.ts'
 import { refuseWrongCluster } from './wrong-cluster.ts'
 
 /** The node was removed from its cluster, and its options do not let it join again. Starting it again can't help. */
@@ -34,7 +34,7 @@ export interface StartIdentity {
  * Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, WrongClusterError, StoreError or
  * DiskError.
  */
-export async function identify(
+export async function resolveNodeIdentity(
   asked: ChronikOptions,
   env: Pick<Env, 'disk' | 'log'>,
   dataDir: string,
@@ -45,7 +45,7 @@ export async function identify(
   if (file !== undefined && file.nodeId !== null && file.list.removed.includes(file.nodeId)) {
     const mayJoin = cluster?.join !== undefined && asked.nodeId !== file.nodeId
     if (!mayJoin) throw new NodeRemovedError(file.nodeId)
-    file = await setAside(env, dataDir, file)
+    file = await setAsideNodeData(env, dataDir, file)
   }
   const known = knownIdOf(asked, file, dataDir)
   const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
@@ -98,7 +98,7 @@ function knownIdOf(
   }
   // Without an id, `peers` makes this node 1, and it would announce that node's address as its own.
   const named = given ?? (mayJoin ? undefined : founder?.nodeId)
-  if (named !== undefined && named !== nodeId) throw otherNode(dataDir, nodeId, named)
+  if (named !== undefined && named !== nodeId) throw wrongOwnerError(dataDir, nodeId, named)
   if (mayJoin && founder === undefined && list.members.length + list.removed.length === 1) {
     throw new OptionsError(
       `${dataDir} holds the data of a cluster of one node, and clusters can't be merged; give an empty data directory. ` +
@@ -108,7 +108,7 @@ function knownIdOf(
   return nodeId
 }
 
-export const otherNode = (dataDir: string, owner: number, given: number): OptionsError =>
+export const wrongOwnerError = (dataDir: string, owner: number, given: number): OptionsError =>
   new OptionsError(
     `${dataDir} holds the data of node ${owner}, not of node ${given}; start with node id ${owner}, or give another data directory`,
   )

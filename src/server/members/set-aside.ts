@@ -8,7 +8,7 @@ const LOCK_FILE = 'lock'
 const NODE_DATA = /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
 
 /** The member file changes last, so an interrupted call is repeated at the next start. Fails with DiskError. */
-export async function setAside(
+export async function setAsideNodeData(
   { disk, log }: Pick<Env, 'disk' | 'log'>,
   dataDir: string,
   file: MemberFile,

@@ -12,7 +12,7 @@ import { sleepFor } from '../../env/retry.ts'
 const LISTEN_MS = 700
 
 /** Fails with FormationError if a member of a cluster dials the address. Every caller is refused. */
-export async function checkNobodyDials(
+export async function checkNoMemberDials(
   env: Env,
   self: { readonly nodeId: NodeId; readonly directoryId: string },
   listen: NetAddress,

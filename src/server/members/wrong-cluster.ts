@@ -6,7 +6,7 @@ import type { OtherCluster } from '../../peers/membership/duplicate-cluster.ts'
 import type { MemberList } from '../../peers/membership/member-list.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
-import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'
+import { readFileIfExists, writeFileAtomically } from '../../storage/files.ts'
 
 export const WRONG_CLUSTER_FILE = 'wrong-cluster.txt'
 
@@ -18,7 +18,7 @@ export class WrongClusterError extends Error {
 /** Fails with WrongClusterError or DiskError. */
 export async function refuseWrongCluster(disk: Disk, dataDir: string): Promise<void> {
   if ((await disk.stat(dataDir))?.kind !== 'directory') return
-  const bytes = await readFileIfThere(disk, `${dataDir}/${WRONG_CLUSTER_FILE}`)
+  const bytes = await readFileIfExists(disk, `${dataDir}/${WRONG_CLUSTER_FILE}`)
   if (bytes === undefined) return
   throw new WrongClusterError(explained(dataDir, new TextDecoder().decode(bytes).trim()))
 }
@@ -44,7 +44,7 @@ export class WrongClusterStop {
       `${other.clusterId} (${members.join(', ')}), whose node ${caller.nodeId} at ${hostPort(caller)} has called`
     const message = explained(this.#dataDir, reason)
     const bytes = new TextEncoder().encode(`${reason}\n`)
-    void writeFileWhole(disk, this.#dataDir, WRONG_CLUSTER_FILE, bytes).then(
+    void writeFileAtomically(disk, this.#dataDir, WRONG_CLUSTER_FILE, bytes).then(
       () => host.fatal(message),
       (error: unknown) => host.fatal(message, error),
     )

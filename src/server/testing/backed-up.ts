@@ -7,14 +7,14 @@ import { BackupRun } from '../../backup/backup-run.ts'
 import type { MetadataSource } from '../../backup/cluster-state.ts'
 import { OpenBackup } from '../../backup/open-backup.ts'
 import { deleteTopic } from '../../client/admin/topics.ts'
-import { placeKey } from '../../client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../../client/consumer/fetch-session.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Producer } from '../../client/producer/producer.ts'
 import type { Env } from '../../env/env.ts'
 import { DirectoryStore } from '../../objects/directory-store.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
-import { batchesIn } from '../../records/batch-header.ts'
+import { batchPositionsIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { readRange } from '../../backup/open-backup.ts'
 import { sleepFor } from '../../env/retry.ts'
@@ -31,7 +31,7 @@ interface Acknowledged {
   readonly atMs: number
 }
 
-export class BackedUp {
+export class BackedUpCluster {
   readonly cluster: SimCluster
   readonly acknowledged: Acknowledged[] = []
   readonly metrics = new Metrics()
@@ -48,8 +48,8 @@ export class BackedUp {
     this.#metadata = metadataSourceOf(cluster)
   }
 
-  static async of(cluster: SimCluster): Promise<BackedUp> {
-    const backedUp = new BackedUp(cluster)
+  static async of(cluster: SimCluster): Promise<BackedUpCluster> {
+    const backedUp = new BackedUpCluster(cluster)
     await cluster.settle(backedUp.#env.disk.makeDirectory('/store'))
     return backedUp
   }
@@ -115,11 +115,11 @@ export class BackedUp {
 
   /** Returns the acknowledged records that the backup claims to cover but lacks or has wrong. Ignores topics that were being deleted. */
   async missing(backup: OpenBackup): Promise<readonly Acknowledged[]> {
-    const found = await valuesIn(this.store, backup)
+    const found = await valuesInBackup(this.store, backup)
     const wanted = this.acknowledged.filter(
       ({ topicId, atMs }) => atMs < backup.upToMs && (this.#deletedMs.get(topicId) ?? Infinity) > backup.atMs,
     )
-    return wanted.filter((one) => found.get(placeKey(one))?.get(one.offset) !== one.value)
+    return wanted.filter((one) => found.get(fetchPositionKey(one))?.get(one.offset) !== one.value)
   }
 }
 
@@ -141,8 +141,8 @@ export function metadataSourceOf(cluster: {
   return { read }
 }
 
-/** The value of every record in a backup, by `placeKey` and offset. */
-export async function valuesIn(
+/** The value of every record in a backup, by `fetchPositionKey` and offset. */
+export async function valuesInBackup(
   store: Pick<ObjectStore, 'get'>,
   backup: OpenBackup,
 ): Promise<ReadonlyMap<string, ReadonlyMap<number, string>>> {
@@ -154,7 +154,7 @@ export async function valuesIn(
     found.set(key, values)
     for (const { object, at, bytes } of pieces) {
       const batches = await readRange(store, object, { from: at, to: at + bytes })
-      for (const start of batchesIn(batches)) {
+      for (const start of batchPositionsIn(batches)) {
         for (const { offset, value } of recordsOf(batches, start)) {
           assert.ok(!values.has(offset), `offset ${offset} of ${key} is there twice`)
           values.set(offset, new TextDecoder().decode(value ?? undefined))

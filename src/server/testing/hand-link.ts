@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { byLeader } from '../../client/partition-offsets.ts'
+import { groupByLeader } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { alterLinks, describeLinks } from '../../link/link-state.ts'
 import type { LinkedTopic } from '../../link/link-types.ts'
 import { releaseTopics } from '../../link/switchover/release.ts'
 import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
-import { batchesIn, nextOffsetAt } from '../../records/batch-header.ts'
-import { BatchCut } from '../../restore/batch-cut.ts'
+import { batchPositionsIn, nextOffsetAt } from '../../records/batch-header.ts'
+import { BatchWriteBuilder } from '../../restore/batch-cut.ts'
 
-export class HandLink {
+export class ManualLink {
   readonly #client: Cluster
   readonly #topic: LinkedTopic
   #end = 0
@@ -28,7 +28,7 @@ export class HandLink {
     name: string,
     replicationFactor: number,
     configs: Readonly<Record<string, string>> = {},
-  ): Promise<HandLink> {
+  ): Promise<ManualLink> {
     const created = await alterLinks(client, [
       {
         action: LinkAction.create,
@@ -43,7 +43,7 @@ export class HandLink {
     const { topicId, generation } = (await describeLinks(client))[0]!
     const claim = { action: LinkAction.claim, name, topicId, generation, leaseMs: 1_000 }
     assert.deepEqual([...(await alterLinks(client, [claim])).values()], [])
-    return new HandLink(client, (await describeLinks(client))[0]!)
+    return new ManualLink(client, (await describeLinks(client))[0]!)
   }
 
   get end(): number {
@@ -55,14 +55,14 @@ export class HandLink {
     const client = this.#client
     const { name, topicId, generation } = this.#topic
     const bytes = Buffer.concat(batches)
-    const to = nextOffsetAt(bytes, [...batchesIn(bytes)].at(-1)!)
-    const cut = new BatchCut(this.#end, Infinity)
+    const to = nextOffsetAt(bytes, [...batchPositionsIn(bytes)].at(-1)!)
+    const cut = new BatchWriteBuilder(this.#end, Infinity)
     assert.ok(cut.add({ piece: { to, object: name }, bytes, at: 0 }))
     const records = Buffer.concat(cut.parts)
     const writes = [{ topicId, partition: 0, generation, at: cut.from, logStart, records }]
     this.#end = await retrying(client, { timeoutMs: 10_000 }, async () => {
       await client.refresh([name])
-      const [node] = (await byLeader(client, [{ topic: name, partition: 0 }])).keys()
+      const [node] = (await groupByLeader(client, [{ topic: name, partition: 0 }])).keys()
       const leader = await client.connectionTo(node!)
       const { results } = await leader.request(writeLinked, () => ({ writes }))
       const { errorCode, errorMessage, end } = results[0]!

@@ -1,6 +1,6 @@
 // Test support: two simulated clusters with a link between them, and dumps of their logs.
 
-import { currentProblems } from '../../base/link-report.ts'
+import { currentLinkProblems } from '../../base/link-report.ts'
 import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError, throwIfError } from '../../client/client-error.ts'
@@ -9,7 +9,7 @@ import type { BrokerConnection } from '../../client/connection.ts'
 import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-options.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
-import { byLeader, findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
+import { groupByLeader, findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import type { Env } from '../../env/env.ts'
 import { LinkRun } from '../../link/link-run.ts'
@@ -73,7 +73,7 @@ const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from
 
 async function leaderOf(client: Cluster, place: TopicPartition) {
   await client.refresh([place.topic])
-  const [node] = (await byLeader(client, [place])).keys()
+  const [node] = (await groupByLeader(client, [place])).keys()
   return client.connectionTo(node!)
 }
 
@@ -103,7 +103,7 @@ export function dumpLog(
       if (bytes.length === 0)
         throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `offset ${next} of ${topic}-${partition}`)
       const filter = new AbortedFilter(fetched.abortedTransactions ?? [])
-      for (const at of header.batchesIn(bytes)) {
+      for (const at of header.batchPositionsIn(bytes)) {
         next = header.nextOffsetAt(bytes, at)
         if (filter.isAborted(bytes, at)) continue
         const [crc, isMarker] = [header.crcAt(bytes, at), header.isControlAt(bytes, at)]
@@ -220,7 +220,7 @@ export class LinkedClusters {
   /** The severity, the kind and the names of each problem that the status shows. */
   async problems(): Promise<string[]> {
     const { topics, reports } = await this.settle(readLinkStates(this.to))
-    return currentProblems(reports, topics, this.to.env.clock.nowMs()).map(({ severity, kind, names }) =>
+    return currentLinkProblems(reports, topics, this.to.env.clock.nowMs()).map(({ severity, kind, names }) =>
       [severity, kind, ...names].join(' '),
     )
   }

@@ -7,7 +7,7 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { ObservedGroup } from '../../replication/observer.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
-export class Moves {
+export class SimReassignments {
   readonly sim: SimCluster
   readonly #metadata = new Map<number, MetadataView>()
   readonly #groups = new Map<string, ObservedGroup>()

@@ -1,31 +1,37 @@
 // Test support: restores a backup into a simulated cluster, and reads logs back for comparison.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { listAll } from '../../backup/lists.ts'
+import { listAllObjects } from '../../backup/lists.ts'
 import { OpenBackup } from '../../backup/open-backup.ts'
 import { MemoryStore } from '../../backup/testing/memory-store.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { FetchSession, type FetchPlace, placeKey } from '../../client/consumer/fetch-session.ts'
+import { FetchSession, type SessionFetchPosition, fetchPositionKey } from '../../client/consumer/fetch-session.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import type { Env } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
-import { ATTRIBUTES_AT, baseOffsetAt, batchBytesAt, batchesIn, nextOffsetAt } from '../../records/batch-header.ts'
+import {
+  ATTRIBUTES_AT,
+  baseOffsetAt,
+  batchBytesAt,
+  batchPositionsIn,
+  nextOffsetAt,
+} from '../../records/batch-header.ts'
 import { isFillerAt } from '../../records/filler.ts'
 import { retireProducerIds } from '../../records/retired-producer-ids.ts'
 import type { RestoreOptions } from '../../restore/restore-run.ts'
 import { RestoreRun } from '../../restore/restore-run.ts'
-import type { BackedUp } from './backed-up.ts'
+import type { BackedUpCluster } from './backed-up.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** Copies the backup into memory, so that it can be used outside its simulation. */
-export async function copyOf({ cluster, store }: BackedUp): Promise<MemoryStore> {
+export async function copyBackupStore({ cluster, store }: BackedUpCluster): Promise<MemoryStore> {
   return cluster.settle(copied(store))
 }
 
 async function copied(store: Pick<ObjectStore, 'get' | 'list'>): Promise<MemoryStore> {
   const copy = new MemoryStore()
-  for await (const { name } of listAll(store, 'backups/')) {
+  for await (const { name } of listAllObjects(store, 'backups/')) {
     copy.objects.set(name, new Uint8Array(await store.get(name)))
   }
   return copy
@@ -50,7 +56,7 @@ class SlowStore extends MemoryStore {
 }
 
 /** Starts a new restore process, killing the previous one. */
-export async function restoreOf(
+export async function newRestoreRun(
   cluster: SimCluster,
   copy: MemoryStore,
   options: Partial<RestoreOptions> & { readonly atMs?: number; readonly getMs?: number } = {},
@@ -83,13 +89,13 @@ export async function readLog(client: Cluster, topic: string, partition = 0): Pr
   const batches: string[] = []
   for (let offset = logStart; offset < end;) {
     const session = new FetchSession(client, { node, lane: 'main' })
-    const place: FetchPlace = { topicId, partition, offset, lastEpoch: -1, leaderEpoch: -1 }
+    const place: SessionFetchPosition = { topicId, partition, offset, lastEpoch: -1, leaderEpoch: -1 }
     const limits = { fetchWaitMs: 100, fetchBytesMin: 1, fetchBytesMax: 1e6, partitionBytesMax: 1e6 }
-    const answer = await session.fetch(new Map([[placeKey(place), place]]), limits)
+    const answer = await session.fetch(new Map([[fetchPositionKey(place), place]]), limits)
     const { bytes = new Uint8Array(0), errorCode = 0 } = answer.partitions[0] ?? {}
     if (errorCode !== 0) throw new Error(`${topic}-${partition} at ${offset}: ${errorCode}`)
     retireProducerIds(bytes)
-    for (const at of batchesIn(bytes)) {
+    for (const at of batchPositionsIn(bytes)) {
       const [first, next] = [baseOffsetAt(bytes, at), nextOffsetAt(bytes, at)]
       const content = bytes.subarray(at + ATTRIBUTES_AT, at + batchBytesAt(bytes, at))
       const text = `${first}-${next - 1} ${content.length} ${crc32c(content)}`

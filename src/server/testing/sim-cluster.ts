@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import type { PartitionView } from '../../admin/cluster-admin.ts'
-import type { LevelRange } from '../../base/format-level.ts'
+import type { FeatureLevelRange } from '../../base/format-level.ts'
 import { RawClient } from '../../broker/testing/raw-client.ts'
 import { batchOf, produce } from '../../broker/testing/requests.ts'
 import { Cluster } from '../../client/cluster.ts'
@@ -66,7 +66,7 @@ export class SimCluster {
   /** Racks, by node. */
   readonly racks = new Map<number, string>()
   /** The feature levels that each node supports. Defaults to this build's. */
-  readonly levels = new Map<number, LevelRange>()
+  readonly levels = new Map<number, FeatureLevelRange>()
   /** Options that replace the usual ones of a host, from its next start on. `cluster: undefined` makes it standalone. */
   readonly options = new Map<number, OwnOptions>()
   /** The hosts that joined, with the hosts that their `--join` names. */

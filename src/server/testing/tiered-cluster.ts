@@ -9,11 +9,11 @@ import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { buildBatch } from '../../records/build.ts'
 import { MARK_FILE } from '../../tiering/fence/directory-mark.ts'
 import type { TierCheckPage } from '../../tiering/tier-admin.ts'
-import { TIER_PACE } from '../../tiering/tier-pace.ts'
+import { TIER_INTERVALS } from '../../tiering/tier-pace.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 /** The lease is renewed every 500 ms. */
-const PACE = { ...TIER_PACE, lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 }
+const PACE = { ...TIER_INTERVALS, lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 }
 /** Long enough for all pending uploads, local deletions and remote deletions to finish. */
 export const SETTLED_MS = 6000
 const VALUE = Buffer.alloc(3000, 'x')

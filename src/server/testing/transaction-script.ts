@@ -18,7 +18,7 @@ export const SMALL_INTERNAL_TOPICS = {
 }
 
 /** Returns an initialized producer whose transactions do not time out within a test. */
-export async function initialized(
+export async function initTransactionalProducer(
   client: Cluster,
   transactionalId: string,
   options: Partial<TransactionalProducerOptions> = {},
@@ -78,7 +78,7 @@ export async function valuesOf(
 }
 
 /** Joins a share group, and leaves it after `count` records. Leaving releases the records that `accepts` rejects. */
-export async function workOn(
+export async function consumeFromShareGroup(
   client: Cluster,
   group: { readonly groupId: string; readonly topics: readonly string[] },
   count: number,

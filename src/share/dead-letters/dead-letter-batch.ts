@@ -62,7 +62,7 @@ function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): 
     return next < ranges.length && ranges[next]!.firstOffset <= lastOffset
   }
   for (const chunk of chunks) {
-    for (const at of header.batchesIn(chunk)) {
+    for (const at of header.batchPositionsIn(chunk)) {
       if (!isWanted(header.baseOffsetAt(chunk, at), header.lastOffsetAt(chunk, at))) continue
       try {
         for (const record of recordsWithoutHeaders(chunk, at)) {

@@ -5,7 +5,7 @@ import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
-import type { ShareLeaderCalls } from '../leader-calls.ts'
+import type { ShareLeaderRpc } from '../leader-calls.ts'
 import type { ShareCluster, ShareOutcome, SharePartitionId, ShareTopic } from '../ports.ts'
 
 /** Limits the memory used by dead-letter batches, and the number of RPCs that carry them. */
@@ -15,10 +15,10 @@ const LOG_INTERVAL_MS = 60_000
 export class DeadLetterTopics {
   readonly #writes = new Limiter(CONCURRENT_WRITES_MAX)
   readonly #cluster: ShareCluster
-  readonly #leaders: Pick<ShareLeaderCalls, 'append'>
+  readonly #leaders: Pick<ShareLeaderRpc, 'append'>
   readonly #log: QuietLog
 
-  constructor(env: Pick<Env, 'clock' | 'log'>, cluster: ShareCluster, leaders: Pick<ShareLeaderCalls, 'append'>) {
+  constructor(env: Pick<Env, 'clock' | 'log'>, cluster: ShareCluster, leaders: Pick<ShareLeaderRpc, 'append'>) {
     this.#cluster = cluster
     this.#leaders = leaders
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
@@ -44,7 +44,7 @@ export class DeadLetterTopics {
   }
 
   /** Runs `write`, which builds and appends one batch, within the concurrency limit. */
-  async inTurn<T>(write: () => Promise<T>): Promise<T> {
+  async withWriteLimit<T>(write: () => Promise<T>): Promise<T> {
     await new Promise<void>((resolve) => this.#writes.run(resolve))
     try {
       return await write()

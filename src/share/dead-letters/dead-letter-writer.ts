@@ -57,7 +57,7 @@ export class DeadLetterWriter {
     const ranges = this.#options.window.archiving()
     if (ranges.length === 0) return
     this.#isRunning = true
-    void this.#attempt(ranges).then((error) => this.#ended(error))
+    void this.#attempt(ranges).then((error) => this.#onAttemptFinished(error))
   }
 
   close(): void {
@@ -65,7 +65,7 @@ export class DeadLetterWriter {
     this.#retry?.cancel()
   }
 
-  #ended(error: string | null): void {
+  #onAttemptFinished(error: string | null): void {
     const { env, id, source, topics, onArchived } = this.#options
     if (this.#closed) return
     this.#error = error
@@ -92,7 +92,7 @@ export class DeadLetterWriter {
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
     const topic = await topics.resolve(name)
     if (typeof topic === 'string') return topic
-    return topics.inTurn(async () => {
+    return topics.withWriteLimit(async () => {
       if (this.#closed) return null
       const letters = await buildDeadLetters({
         id,

@@ -24,7 +24,7 @@ export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boo
 }
 
 /** The delivery count from which a record is suspected of crashing its consumer. It is 1 only if the second attempt is the last. */
-function suspectFromOf(deliveryLimit: number): number {
+function suspectThreshold(deliveryLimit: number): number {
   return Math.min(Math.max(2, Math.ceil(deliveryLimit / 2)), deliveryLimit - 1)
 }
 
@@ -72,7 +72,7 @@ export class Acquisition {
    * crashes its consumer does not get its neighbours archived too.
    */
   allowance(size: number, deliveryCount: number, deliveryLimit: number): number {
-    const suspectFrom = suspectFromOf(deliveryLimit)
+    const suspectFrom = suspectThreshold(deliveryLimit)
     const isLast = isLastAttempt(deliveryCount, deliveryLimit)
     const isInScope = isLast ? this.#scope === 'last-attempt' : this.#scope !== 'ordinary'
     if (deliveryCount >= suspectFrom && this.#count === 0 && isInScope) {

@@ -10,7 +10,7 @@ import type { SourceRead } from '../ports.ts'
 import type { OffsetSpan } from '../state/share-state.ts'
 
 /** A record batch, together with any offset gap that precedes it. */
-export interface OfferedBatch extends OffsetSpan {
+export interface CachedBatch extends OffsetSpan {
   readonly read: CachedRead
   /** The offsets that hold deliverable records. Empty for markers, aborted batches and fillers. */
   readonly spans: readonly OffsetSpan[]
@@ -26,7 +26,7 @@ export class CachedRead {
   readonly nextOffset: number
   readonly bytes: number
   /** Contiguous, from `firstOffset` to `nextOffset`. */
-  readonly #batches: OfferedBatch[] = []
+  readonly #batches: CachedBatch[] = []
   readonly #release: (() => void) | undefined
   #holders = 1
 
@@ -37,7 +37,7 @@ export class CachedRead {
     const isAborted = abortedBatchFilter(aborted)
     let next = from
     for (const chunk of records.chunks) {
-      for (const at of header.batchesIn(chunk)) {
+      for (const at of header.batchPositionsIn(chunk)) {
         const baseOffset = header.baseOffsetAt(chunk, at)
         const lastOffset = header.lastOffsetAt(chunk, at)
         const isSkipped = isAborted(chunk, at) || header.isControlAt(chunk, at)
@@ -60,7 +60,7 @@ export class CachedRead {
     return offset >= this.firstOffset && offset < this.nextOffset
   }
 
-  batchAt(offset: number): OfferedBatch {
+  batchAt(offset: number): CachedBatch {
     return this.#batches[this.#indexOf(offset)]!
   }
 
@@ -133,7 +133,7 @@ export class DeliveredBatches {
     return this.#parts.map(({ chunk, from, to }) => chunk.subarray(from, to))
   }
 
-  add({ read, chunk, at, bytes }: OfferedBatch): void {
+  add({ read, chunk, at, bytes }: CachedBatch): void {
     if (this.#reads.at(-1) !== read) {
       read.retain()
       this.#reads.push(read)

@@ -30,7 +30,7 @@ export const UNDELIVERED: RecordDelivery = {
 }
 
 /** A sentinel that is greater than any log offset. */
-export const OPEN_END = Number.MAX_SAFE_INTEGER
+export const UNBOUNDED_OFFSET = Number.MAX_SAFE_INTEGER
 
 export class DeliveryRanges {
   /** Invariant: the list is contiguous and never empty, and adjacent ranges differ in state. */
@@ -38,7 +38,7 @@ export class DeliveryRanges {
   #unfinishedCount = 0
 
   constructor(startOffset: number) {
-    this.#ranges = [{ firstOffset: startOffset, lastOffset: OPEN_END, delivery: UNDELIVERED }]
+    this.#ranges = [{ firstOffset: startOffset, lastOffset: UNBOUNDED_OFFSET, delivery: UNDELIVERED }]
   }
 
   get startOffset(): number {
@@ -84,7 +84,7 @@ export class DeliveryRanges {
   }
 
   #replace(i: number, part: DeliveryRange): void {
-    assert(part.lastOffset < OPEN_END, 'the open end is never delivered')
+    assert(part.lastOffset < UNBOUNDED_OFFSET, 'the open end is never delivered')
     const ranges = this.#ranges
     const old = ranges[i]!
     assertTransition(old.delivery, part.delivery)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
-import { seeded } from '../../protocol/testing/random.ts'
+import { mulberry32 } from '../../protocol/testing/random.ts'
 import { type DeliveryProgress, DeliveryState, mergeProgress, NO_DELIVERY_TOTALS } from '../state/share-state.ts'
 import { parseAcknowledgements } from './acknowledgements.ts'
 import { Acquisition } from './acquisition.ts'
@@ -158,7 +158,7 @@ test('an archiving record holds back the start offset, even below the log start 
 
 test('reordered and repeated updates restore exactly the unfinished records', () => {
   for (let seed = 1; seed <= 50; seed++) {
-    const random = seeded(seed)
+    const random = mulberry32(seed)
     const below = (bound: number): number => Math.floor(random() * bound)
     const window = windowOf({ locksMax: 30 })
     const done = new Set<number>()

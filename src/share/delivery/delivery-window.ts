@@ -20,7 +20,13 @@ import {
 } from '../state/share-state.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
-import { type RecordDelivery, type DeliveryRange, DeliveryRanges, OPEN_END, UNDELIVERED } from './delivery-ranges.ts'
+import {
+  type RecordDelivery,
+  type DeliveryRange,
+  DeliveryRanges,
+  UNBOUNDED_OFFSET,
+  UNDELIVERED,
+} from './delivery-ranges.ts'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
@@ -45,7 +51,7 @@ export interface DeliveryTime {
 
 /** How far one record batch may exceed `locksMax`. A larger batch is acquired in parts. */
 const OVERSHOOT_MAX = 10_000
-const EVERYTHING: OffsetSpan = { firstOffset: 0, lastOffset: OPEN_END }
+const EVERYTHING: OffsetSpan = { firstOffset: 0, lastOffset: UNBOUNDED_OFFSET }
 const SKIPPED: RecordDelivery = { ...UNDELIVERED, state: ARCHIVED }
 
 export class DeliveryWindow {
@@ -66,7 +72,7 @@ export class DeliveryWindow {
       const { deliveryState: state, deliveryCount: count } = batch
       // The clock of the previous leader may have been ahead.
       const waitMs = Math.min(batch.retryAtMs - now.wallMs, this.#backoffMs(count))
-      const dueMs = state === AVAILABLE && waitMs > 0 ? this.#due(now.monotonicMs + waitMs) : 0
+      const dueMs = state === AVAILABLE && waitMs > 0 ? this.#trackDeadline(now.monotonicMs + waitMs) : 0
       const isRejected = state === ARCHIVING && count < rules.deliveryLimit
       this.#ranges.update(batch, () => ({ state, count, memberId: '', dueMs, isRejected }))
     }
@@ -97,7 +103,7 @@ export class DeliveryWindow {
   /** The first acquirable offset at or after `from`, possibly beyond the log end. Infinity if there is none. */
   nextAvailable(from = 0): number {
     const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax
-    const range = this.#ranges.find(from, OPEN_END, (of) => isReady(of) && (hasRoom || of.count > 0))
+    const range = this.#ranges.find(from, UNBOUNDED_OFFSET, (of) => isReady(of) && (hasRoom || of.count > 0))
     return range === undefined ? Infinity : Math.max(from, range.firstOffset)
   }
 
@@ -136,7 +142,7 @@ export class DeliveryWindow {
         const size = Math.min(allowed, room, span.lastOffset - firstOffset + 1)
         if (size <= 0 || !(isBegun || admit())) return isBegun
         const taken = { firstOffset, lastOffset: firstOffset + size - 1, deliveryCount: count + 1 }
-        const dueMs = this.#due(nowMs + lockMs)
+        const dueMs = this.#trackDeadline(nowMs + lockMs)
         ranges.update(taken, () => ({ state: ACQUIRED, count: count + 1, memberId, dueMs, isRejected: false }))
         acquisition.add(taken, !isBegun)
         assert(acquisition.count === 1 || !isLastAttempt(count, deliveryLimit), 'a last attempt is not alone')
@@ -188,7 +194,7 @@ export class DeliveryWindow {
       const latestMs = delivery.state === ACQUIRED ? Infinity : now.monotonicMs + this.#backoffMs(delivery.count)
       const dueMs = Math.min(delivery.dueMs, latestMs)
       if (dueMs <= now.monotonicMs) return { ...delivery, dueMs: 0 }
-      return this.#due(dueMs) === delivery.dueMs ? undefined : { ...delivery, dueMs }
+      return this.#trackDeadline(dueMs) === delivery.dueMs ? undefined : { ...delivery, dueMs }
     })
   }
 
@@ -223,9 +229,9 @@ export class DeliveryWindow {
       case AcknowledgeType.RELEASE:
         return this.#failed(part, now)
       case AcknowledgeType.REJECT:
-        return this.#givenUp(part, true)
+        return this.#giveUp(part, true)
       case AcknowledgeType.RENEW:
-        return { ...delivery, dueMs: this.#due(now.monotonicMs + this.rules.lockMs) }
+        return { ...delivery, dueMs: this.#trackDeadline(now.monotonicMs + this.rules.lockMs) }
       default:
         return this.#record(part, SKIPPED)
     }
@@ -234,14 +240,14 @@ export class DeliveryWindow {
   /** Handles a delivery that was neither accepted nor rejected: the record is retried, or given up at the delivery limit. */
   #failed(part: DeliveryRange, now: DeliveryTime): RecordDelivery {
     const { count } = part.delivery
-    if (count >= this.rules.deliveryLimit) return this.#givenUp(part, false)
+    if (count >= this.rules.deliveryLimit) return this.#giveUp(part, false)
     const waitMs = this.#backoffMs(count)
     if (waitMs === 0) return this.#record(part, { ...UNDELIVERED, count })
-    const dueMs = this.#due(now.monotonicMs + waitMs)
+    const dueMs = this.#trackDeadline(now.monotonicMs + waitMs)
     return this.#record(part, { ...UNDELIVERED, count, dueMs }, now.wallMs + waitMs)
   }
 
-  #givenUp(part: DeliveryRange, isRejected: boolean): RecordDelivery {
+  #giveUp(part: DeliveryRange, isRejected: boolean): RecordDelivery {
     if (!this.rules.hasDeadLetterTopic) return this.#archived(part)
     return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected })
   }
@@ -268,7 +274,7 @@ export class DeliveryWindow {
     return backoffMs({ firstMs: this.rules.backoffMs, maxMs: this.rules.backoffMaxMs }, deliveryCount)
   }
 
-  #due(dueMs: number): number {
+  #trackDeadline(dueMs: number): number {
     this.#nextDueMs = Math.min(this.#nextDueMs, dueMs)
     return dueMs
   }

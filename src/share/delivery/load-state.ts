@@ -7,7 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSource } from '../ports.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
-import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
+import { newStateCommand, type ShareStateReport, StateCommandKind } from '../state/state-commands.ts'
 
 /** Uses the same error code as Kafka, which clients retry. */
 export const NO_SHARE_STATE: ShareOutcome = {
@@ -17,7 +17,7 @@ export const NO_SHARE_STATE: ShareOutcome = {
     "If a loss in __share_group_state was accepted, reset the group's offsets.",
 }
 
-export interface StateLoad {
+export interface ShareStateLoadOptions {
   readonly id: SharePartitionId
   readonly leaderEpoch: number
   readonly source: ShareSource
@@ -27,7 +27,7 @@ export interface StateLoad {
 }
 
 /** Returns the state, or else the outcome to report to fetches meanwhile. That is a success if the consumer only has to wait. */
-export async function loadShareState(load: StateLoad): Promise<ReportedState | ShareOutcome> {
+export async function loadShareState(load: ShareStateLoadOptions): Promise<ShareStateReport | ShareOutcome> {
   const { id, leaderEpoch, source, client } = load
   // The restore sets the start offset before it releases the topic.
   if (source.isRestoring) return SHARE_SUCCESS
@@ -45,7 +45,7 @@ export async function loadShareState(load: StateLoad): Promise<ReportedState | S
 }
 
 /** Applies `share.auto.offset.reset`. Returns undefined if the offset can't be determined right now. */
-async function chooseStartOffset({ source, configs, nowMs }: StateLoad): Promise<number | undefined> {
+async function chooseStartOffset({ source, configs, nowMs }: ShareStateLoadOptions): Promise<number | undefined> {
   const reset = parseOffsetReset(configs['share.auto.offset.reset'])
   if ((await source.confirmLeadership()) !== ErrorCode.NONE) return undefined
   if (reset?.kind === 'earliest') return source.logStartOffset

@@ -17,10 +17,10 @@ import {
 } from '../ports.ts'
 import { DeliveryState } from '../state/share-state.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
-import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
+import { newStateCommand, type ShareStateReport, StateCommandKind } from '../state/state-commands.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
-import type { DeliveredBatches, OfferedBatch } from './cached-read.ts'
+import type { DeliveredBatches, CachedBatch } from './cached-read.ts'
 import { type DeliveryRules, type DeliveryTime, DeliveryWindow } from './delivery-window.ts'
 import { loadShareState, NO_SHARE_STATE } from './load-state.ts'
 import type { ShareReadCache } from './read-cache.ts'
@@ -206,7 +206,7 @@ export class SharePartition {
     if (next < Infinity) reader.discardBelow(next)
     // Read ahead for the next consumer.
     if (next < endOffset) reader.batchAt(next)
-    this.#settle()
+    this.#scheduleFlushAndTimer()
   }
 
   /** Applies the acknowledgements immediately, so that other consumers can proceed. Resolves once they are durable. */
@@ -289,7 +289,7 @@ export class SharePartition {
     })
   }
 
-  #activate(state: ReportedState): void {
+  #activate(state: ShareStateReport): void {
     assert(this.#loaded === undefined, 'a share partition is loaded twice')
     const { env, client, deadLetters: topics } = this.#context
     const { id, leaderEpoch, source } = this
@@ -339,14 +339,14 @@ export class SharePartition {
   /** Runs after any change that may have made records available or archiving. */
   #afterChange(): void {
     if (this.#closed) return
-    this.#settle()
+    this.#scheduleFlushAndTimer()
     this.#loaded?.deadLetters.start()
     if (this.#waiters.size > 0) this.wakeSoon()
     this.#closeIfUnused()
   }
 
   /** Schedules the write of pending changes, and arms the timer for the next deadline. */
-  #settle(): void {
+  #scheduleFlushAndTimer(): void {
     if (this.#loaded === undefined) return
     const { window, writer } = this.#loaded
     if (window.isChanged) writer.flushLater()
@@ -376,7 +376,7 @@ export class SharePartition {
   }
 }
 
-function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: OfferedBatch): void {
+function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: CachedBatch): void {
   let next = batch.firstOffset
   for (const { firstOffset, lastOffset } of batch.spans) {
     if (firstOffset > next) window.skip({ firstOffset: next, lastOffset: firstOffset - 1 })

@@ -4,7 +4,7 @@
 import type { Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareSource, SourceRead } from '../ports.ts'
-import { CachedRead, type OfferedBatch } from './cached-read.ts'
+import { CachedRead, type CachedBatch } from './cached-read.ts'
 import type { ShareReadCache } from './read-cache.ts'
 
 export interface ShareReaderOptions {
@@ -50,7 +50,7 @@ export class ShareReader {
    * Returns the batch that holds `offset`, which must be below the end offset. If it is not in memory yet, returns undefined and
    * calls `onReady` later.
    */
-  batchAt(offset: number): OfferedBatch | undefined {
+  batchAt(offset: number): CachedBatch | undefined {
     return this.#readCovering(offset)?.batchAt(offset)
   }
 

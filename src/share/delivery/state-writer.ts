@@ -80,7 +80,7 @@ export class StateWriter {
     this.#unconfirmed = undefined
     const written = this.#options.write(update).then((errorCode) => {
       this.#inFlight.delete(written)
-      this.#ended(update, errorCode)
+      this.#onWriteFinished(update, errorCode)
       return errorCode
     })
     this.#inFlight.add(written)
@@ -88,7 +88,7 @@ export class StateWriter {
     return errorCodes.find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE
   }
 
-  #ended(update: DeliveryProgress, errorCode: ErrorCode): void {
+  #onWriteFinished(update: DeliveryProgress, errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
       this.#unconfirmed = mergeProgress(this.#unconfirmed ?? update, update)
       this.flushLater()

@@ -13,10 +13,10 @@ import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster } from '../ports.ts'
-import { PauseCalls, type PauseRequest } from './pause-calls.ts'
+import { SharePauseRpc, type PauseRequest } from './pause-calls.ts'
 import { sessionKey, type ShareSession, type ShareSessions } from './share-sessions.ts'
 
-export interface LastAttemptsOptions {
+export interface LastAttemptIsolationOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly cluster: Pick<ShareCluster, 'nodeId' | 'calls' | 'pausablePeers' | 'groupConfigs'>
   readonly sessions: Pick<ShareSessions, 'get'>
@@ -52,17 +52,17 @@ const RENEWAL_INTERVAL_MS = 500
 /** How long a grant lasts. A member that fetches from one node at a time needs a while to return to this one. */
 const GRANT_MS = 5_000
 
-export class LastAttempts {
-  readonly #options: LastAttemptsOptions
-  readonly #calls: PauseCalls
+export class LastAttemptIsolation {
+  readonly #options: LastAttemptIsolationOptions
+  readonly #calls: SharePauseRpc
   /** This map and `#pauses` are keyed by `sessionKey`. */
   readonly #reservations = new Map<string, Reservation>()
   /** The pause leases held by other nodes. A member may be paused before it has a session here. */
   readonly #pauses = new Map<string, Map<NodeId, Timer>>()
 
-  constructor(options: LastAttemptsOptions) {
+  constructor(options: LastAttemptIsolationOptions) {
     this.#options = options
-    this.#calls = new PauseCalls(options.cluster.calls, (from, request) => this.#onPause(from, request))
+    this.#calls = new SharePauseRpc(options.cluster.calls, (from, request) => this.#onPause(from, request))
   }
 
   /** Decides what a fetch may acquire. If `next` is a last attempt within its reach, reserves the member for it unless already reserved. */
@@ -83,7 +83,7 @@ export class LastAttempts {
   }
 
   /** Ends the member's reservation at once if it is obsolete. Call it after a request has changed the session or its locks. */
-  review(session: ShareSession): void {
+  endReservationIfObsolete(session: ShareSession): void {
     const reservation = this.#reservations.get(sessionKey(session))
     if (reservation !== undefined && this.#isObsolete(reservation)) this.#end(reservation)
   }

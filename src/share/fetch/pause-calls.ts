@@ -24,7 +24,7 @@ export const SHARE_PAUSE_RPC = defineRpc({
 
 export type PauseRequest = RpcRequestOf<typeof SHARE_PAUSE_RPC>
 
-export class PauseCalls {
+export class SharePauseRpc {
   readonly #calls: ShareCluster['calls']
 
   /** `serve` returns `isIdle`. */

@@ -23,7 +23,7 @@ import { DeliveredBatches } from '../delivery/cached-read.ts'
 import type { SharePartition, ShareWaiter } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareOutcome, type ShareSource } from '../ports.ts'
-import type { LastAttempt, LastAttempts } from './last-attempts.ts'
+import type { LastAttempt, LastAttemptIsolation } from './last-attempts.ts'
 import type { ShareAttachment, ShareSession } from './share-sessions.ts'
 
 /** The client connection that a request arrived on. */
@@ -49,7 +49,7 @@ export interface AcquisitionLimits extends Omit<AcquisitionRequest, 'memberId'> 
 export interface ShareFetchOperationOptions {
   readonly longPoll: LongPoll
   readonly partitions: SharePartitions
-  readonly lastAttempts: Pick<LastAttempts, 'permit' | 'onDelivered'>
+  readonly lastAttempts: Pick<LastAttemptIsolation, 'permit' | 'onDelivered'>
   readonly session: ShareSession
   readonly caller: ShareCaller
   readonly limits: AcquisitionLimits
@@ -58,7 +58,7 @@ export interface ShareFetchOperationOptions {
 }
 
 /** The fetch result for a partition that has records or an error. */
-export interface FetchedShare extends ShareTopicPartition {
+export interface ShareFetchPartitionResult extends ShareTopicPartition {
   readonly outcome: ShareOutcome
   readonly acquired: readonly AcquiredOffsets[]
   readonly batches: DeliveredBatches | undefined
@@ -75,8 +75,8 @@ interface Target {
 export class ShareFetchOperation implements ShareWaiter {
   readonly #options: ShareFetchOperationOptions
   readonly #targets: Target[]
-  readonly #result = Promise.withResolvers<FetchedShare[]>()
-  readonly #fetched: FetchedShare[] = []
+  readonly #result = Promise.withResolvers<ShareFetchPartitionResult[]>()
+  readonly #fetched: ShareFetchPartitionResult[] = []
   /** The number of writes and read barriers that must complete before acquiring. */
   #outstanding = 0
   #cancelDeadline: (() => void) | undefined
@@ -96,7 +96,7 @@ export class ShareFetchOperation implements ShareWaiter {
     }))
   }
 
-  run(): Promise<FetchedShare[]> {
+  run(): Promise<ShareFetchPartitionResult[]> {
     const { session, limits, longPoll, acknowledged } = this.#options
     assert(session.fetch === undefined, 'a share session has two fetches in progress')
     session.fetch = this

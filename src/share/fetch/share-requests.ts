@@ -11,8 +11,13 @@ import { type Acknowledgement, type AcknowledgementBatch, parseAcknowledgements 
 import { NO_LOCKS_HELD } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome } from '../ports.ts'
-import { LastAttempts } from './last-attempts.ts'
-import { type FetchedShare, type LongPoll, type ShareCaller, ShareFetchOperation } from './share-fetch-operation.ts'
+import { LastAttemptIsolation } from './last-attempts.ts'
+import {
+  type ShareFetchPartitionResult,
+  type LongPoll,
+  type ShareCaller,
+  ShareFetchOperation,
+} from './share-fetch-operation.ts'
 import { ShareSession, ShareSessions, topicPartitionKey } from './share-sessions.ts'
 
 type Identified<Request> = Request & { readonly groupId: string; readonly memberId: string }
@@ -21,7 +26,7 @@ type AcknowledgeRequest = Identified<RequestOf<typeof shareAcknowledge>>
 
 export interface SharePartitionResult extends ShareTopicPartition {
   readonly acknowledged: ShareOutcome
-  readonly fetched: FetchedShare | undefined
+  readonly fetched: ShareFetchPartitionResult | undefined
 }
 
 export interface ShareRequestResult extends ShareOutcome {
@@ -29,7 +34,7 @@ export interface ShareRequestResult extends ShareOutcome {
   readonly partitions: readonly SharePartitionResult[]
 }
 
-export interface ShareRequestsOptions {
+export interface ShareRequestHandlerOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly cluster: ShareCluster
   readonly partitions: SharePartitions
@@ -39,20 +44,20 @@ export interface ShareRequestsOptions {
   readonly onAcknowledged: (acknowledgements: readonly Acknowledgement[]) => void
 }
 
-interface Named {
+interface RequestedPartition {
   readonly of: ShareTopicPartition
   readonly batches: AcknowledgementBatch[]
 }
 
-export class ShareRequests {
+export class ShareRequestHandler {
   readonly sessions: ShareSessions
-  readonly #options: ShareRequestsOptions
-  readonly #lastAttempts: LastAttempts
+  readonly #options: ShareRequestHandlerOptions
+  readonly #lastAttempts: LastAttemptIsolation
 
-  constructor(options: ShareRequestsOptions) {
+  constructor(options: ShareRequestHandlerOptions) {
     this.#options = options
     this.sessions = new ShareSessions(options.cluster, options.bounds)
-    this.#lastAttempts = new LastAttempts({ ...options, sessions: this.sessions })
+    this.#lastAttempts = new LastAttemptIsolation({ ...options, sessions: this.sessions })
   }
 
   close(): void {
@@ -62,7 +67,7 @@ export class ShareRequests {
   /** Updates the session and applies acknowledgements synchronously, so that requests on one connection take effect in order. */
   async fetch(request: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
     const { cluster, partitions, longPoll } = this.#options
-    const named = namedIn(request)
+    const named = requestedPartitions(request)
     const problem = fetchProblem(request, named)
     if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, partitions: [] }
     const session = this.#begin(request, caller, {
@@ -104,7 +109,7 @@ export class ShareRequests {
     }
     const session = this.#begin(request, caller, { added: [], forgotten: [] })
     if (!(session instanceof ShareSession)) return { ...session, partitions: [] }
-    const named = namedIn(request)
+    const named = requestedPartitions(request)
     const acknowledged = this.#acknowledgeAll(session, named, request, caller)
     if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
     return resultOf(named, acknowledged, [])
@@ -133,7 +138,7 @@ export class ShareRequests {
 
   #acknowledgeAll(
     session: ShareSession,
-    named: ReadonlyMap<string, Named>,
+    named: ReadonlyMap<string, RequestedPartition>,
     { isRenewAck }: AcknowledgeRequest,
     caller: ShareCaller,
   ): Map<string, Promise<ShareOutcome>> {
@@ -145,7 +150,7 @@ export class ShareRequests {
         this.#acknowledgeOne(session, key, caller.access(of), parseAcknowledgements(batches, isRenewAck)),
       )
     }
-    this.#lastAttempts.review(session)
+    this.#lastAttempts.endReservationIfObsolete(session)
     return outcomes
   }
 
@@ -168,13 +173,13 @@ export class ShareRequests {
 }
 
 /** Returns the request's partitions and their acknowledgements, by `topicPartitionKey`. */
-function namedIn({ topics }: AcknowledgeRequest): Map<string, Named> {
-  const named = new Map<string, Named>()
+function requestedPartitions({ topics }: AcknowledgeRequest): Map<string, RequestedPartition> {
+  const named = new Map<string, RequestedPartition>()
   for (const { topicId, partitions } of topics) {
     for (const { partitionIndex, acknowledgementBatches } of partitions) {
       const of = { topicId, partition: partitionIndex }
       const key = topicPartitionKey(of)
-      const entry: Named = named.get(key) ?? { of, batches: [] }
+      const entry: RequestedPartition = named.get(key) ?? { of, batches: [] }
       for (const batch of acknowledgementBatches) entry.batches.push(batch)
       named.set(key, entry)
     }
@@ -182,7 +187,7 @@ function namedIn({ topics }: AcknowledgeRequest): Map<string, Named> {
   return named
 }
 
-function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, Named>): string | undefined {
+function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, RequestedPartition>): string | undefined {
   const { maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode: mode } = request
   if (request.isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)) {
     return 'A request that renews locks must set MaxBytes, MinBytes, MaxRecords and MaxWaitMs to 0.'
@@ -198,9 +203,9 @@ function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, Named>):
 }
 
 async function resultOf(
-  named: ReadonlyMap<string, Named>,
+  named: ReadonlyMap<string, RequestedPartition>,
   acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>,
-  fetched: readonly FetchedShare[],
+  fetched: readonly ShareFetchPartitionResult[],
 ): Promise<ShareRequestResult> {
   const results = new Map<string, SharePartitionResult>()
   for (const [key, { of }] of named) {

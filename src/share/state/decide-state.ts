@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch } from '../../base/brand.ts'
-import { eraOf } from '../../base/era.ts'
+import { epochEraOf } from '../../base/era.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import type { SharePartitionId } from '../ports.ts'
@@ -15,8 +15,8 @@ import {
   NO_DELIVERY_TOTALS,
 } from './share-state.ts'
 import {
-  bareStateResult,
-  type ReportedState,
+  emptyStateResult,
+  type ShareStateReport,
   type StateCommand,
   StateCommandKind,
   type StateCommandResult,
@@ -37,8 +37,8 @@ export interface StateDecision {
 }
 
 const INT32_MAX = 2 ** 31 - 1
-const SUCCEEDED = bareStateResult(ErrorCode.NONE)
-const refuse = (errorCode: ErrorCode): StateDecision => ({ result: bareStateResult(errorCode) })
+const SUCCEEDED = emptyStateResult(ErrorCode.NONE)
+const refuse = (errorCode: ErrorCode): StateDecision => ({ result: emptyStateResult(errorCode) })
 
 export function decideStateCommand(
   table: ShareStateTable,
@@ -108,7 +108,7 @@ function read(
   const { state } = stored
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
   // Find the earliest accepted data loss that this state does not reflect yet. There may be several.
-  const loss = eraStarts.find(({ era }) => era > eraOf(asLeaderEpoch(state.leaderEpoch)))
+  const loss = eraStarts.find(({ era }) => era > epochEraOf(asLeaderEpoch(state.leaderEpoch)))
   // State with leader epoch -1 has not been read by any leader, so leave it as the operator set it.
   if (loss !== undefined && state.leaderEpoch >= 0) {
     const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
@@ -188,7 +188,7 @@ function nextSnapshotEpoch(state: ShareSnapshot | undefined): number {
   return state === undefined ? 0 : (state.snapshotEpoch + 1) % INT32_MAX
 }
 
-function summaryOf({ id, state }: StoredShareState): ReportedState {
+function summaryOf({ id, state }: StoredShareState): ShareStateReport {
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, totals } = state
   return {
     topicId: id.topicId,

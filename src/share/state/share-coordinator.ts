@@ -4,7 +4,7 @@ import { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ShareCluster } from '../ports.ts'
-import { bareStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import { emptyStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
 import { ShareStatePartition, type ShareStatePartitionOptions } from './state-partition.ts'
 import type { StoredShareState } from './state-table.ts'
 
@@ -16,7 +16,7 @@ export class ShareCoordinator {
   readonly #cluster: ShareCluster
   readonly #onDeadLettersOwed: ShareStatePartitionOptions['onDeadLettersOwed']
   readonly #bounds: BoundLog
-  readonly #shards = new Map<number, ShareStatePartition>()
+  readonly #partitions = new Map<number, ShareStatePartition>()
   #closed = false
 
   constructor(
@@ -34,9 +34,9 @@ export class ShareCoordinator {
   }
 
   addPartition(index: number, log: ReplicatedLog): void {
-    if (this.#closed || this.#shards.has(index)) return
-    const hasRoom = (): boolean => this.#hasRoom()
-    this.#shards.set(
+    if (this.#closed || this.#partitions.has(index)) return
+    const hasRoom = (): boolean => this.#isBelowPartitionLimit()
+    this.#partitions.set(
       index,
       new ShareStatePartition({
         env: this.#env,
@@ -49,39 +49,39 @@ export class ShareCoordinator {
   }
 
   removePartition(index: number): void {
-    this.#shards.get(index)?.close()
-    this.#shards.delete(index)
+    this.#partitions.get(index)?.close()
+    this.#partitions.delete(index)
   }
 
   onTopicsDeleted(): void {
-    for (const shard of this.#shards.values()) void shard.removeDeletedTopics()
+    for (const statePartition of this.#partitions.values()) void statePartition.removeDeletedTopics()
   }
 
   close(): void {
     this.#closed = true
-    for (const index of [...this.#shards.keys()]) this.removePartition(index)
+    for (const index of [...this.#partitions.keys()]) this.removePartition(index)
   }
 
   *coordinated(): Iterable<StoredShareState> {
-    for (const shard of this.#shards.values()) yield* shard.coordinated()
+    for (const statePartition of this.#partitions.values()) yield* statePartition.coordinated()
   }
 
   /** Returns one result per command. Commands for the same coordinator partition share an append. */
   async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
-    const results = commands.map(() => bareStateResult(ErrorCode.NOT_COORDINATOR))
-    const byShard = Map.groupBy(commands.keys(), (i) => commands[i]!.shard)
-    const executed = Array.from(byShard, async ([index, positions]) => {
-      const ofShard = await this.#shards.get(index)?.execute(positions.map((i) => commands[i]!))
-      ofShard?.forEach((result, i) => (results[positions[i]!] = result))
+    const results = commands.map(() => emptyStateResult(ErrorCode.NOT_COORDINATOR))
+    const byPartition = Map.groupBy(commands.keys(), (i) => commands[i]!.shard)
+    const executed = Array.from(byPartition, async ([index, positions]) => {
+      const partitionResults = await this.#partitions.get(index)?.execute(positions.map((i) => commands[i]!))
+      partitionResults?.forEach((result, i) => (results[positions[i]!] = result))
     })
     await Promise.all(executed)
     return results
   }
 
-  #hasRoom(): boolean {
+  #isBelowPartitionLimit(): boolean {
     const max = this.#cluster.brokerConfigs()['chronik.share.partitions.max']
     let count = 0
-    for (const shard of this.#shards.values()) count += shard.size
+    for (const statePartition of this.#partitions.values()) count += statePartition.size
     if (count >= max) this.#bounds.refused('a share partition', 'chronik.share.partitions.max', max)
     return count < max
   }
@@ -92,7 +92,7 @@ function withinOneResponse(results: readonly StateCommandResult[]): StateCommand
   let weight = 0
   return results.map((result) => {
     if (weight >= RESPONSE_WEIGHT_MAX && result.states.length > 0) {
-      return bareStateResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+      return emptyStateResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     }
     for (const { stateBatches } of result.states) weight += 1 + stateBatches.length
     return result

@@ -12,7 +12,7 @@ import type {
 import type { ShareCluster, ShareOutcome } from '../ports.ts'
 import type { ShareStateClient } from './state-client.ts'
 import {
-  bareStateResult,
+  emptyStateResult,
   newStateCommand,
   type StateCommand,
   StateCommandKind,
@@ -81,18 +81,22 @@ export class ShareStateAdmin implements ShareStatePort {
   /** Returns the states of the given partitions, or of all of the group's. Any error fails the whole call. */
   async list(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<StateCommandResult> {
     const results = await (partitions === undefined
-      ? this.#sendToAllShards(groupId)
+      ? this.#sendToAllStatePartitions(groupId)
       : this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions))
     const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
     return failed ?? { errorCode: ErrorCode.NONE, states: results.flatMap(({ states }) => states) }
   }
 
-  async #sendToAllShards(groupId: string): Promise<StateCommandResult[]> {
+  async #sendToAllStatePartitions(groupId: string): Promise<StateCommandResult[]> {
     const absent = await this.#resultWithoutTopic()
     if (absent !== undefined) return [absent]
     const id = { groupId, topicId: ZERO_UUID, partition: -1 }
     const length = this.#cluster.stateTopic()?.partitionCount ?? 0
-    return this.#sendAll(Array.from({ length }, (_, shard) => newStateCommand(StateCommandKind.LIST, id, { shard })))
+    return this.#sendAll(
+      Array.from({ length }, (_, statePartition) =>
+        newStateCommand(StateCommandKind.LIST, id, { shard: statePartition }),
+      ),
+    )
   }
 
   async #sendToEach<Partition extends ShareTopicPartition>(
@@ -116,8 +120,8 @@ export class ShareStateAdmin implements ShareStatePort {
    */
   async #resultWithoutTopic(): Promise<StateCommandResult | undefined> {
     if (this.#cluster.stateTopic() !== undefined) return undefined
-    if (!(await this.#cluster.catchUp())) return bareStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    return this.#cluster.stateTopic() === undefined ? bareStateResult(ErrorCode.NONE) : undefined
+    if (!(await this.#cluster.catchUp())) return emptyStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    return this.#cluster.stateTopic() === undefined ? emptyStateResult(ErrorCode.NONE) : undefined
   }
 }
 

@@ -7,7 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { type ShareCluster, sharePartitionKey } from '../ports.ts'
 import type { ShareCoordinator } from './share-coordinator.ts'
-import { bareStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import { emptyStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
 
 interface Queued {
   readonly command: StateCommand
@@ -22,7 +22,7 @@ const CALLS_PER_NODE_MAX = 32
 const COMMAND_WEIGHT = 40
 const CALL_WEIGHT_MAX = 20_000
 
-const UNAVAILABLE = bareStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+const UNAVAILABLE = emptyStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
 const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_COORDINATOR,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -50,7 +50,7 @@ export class ShareStateClient {
   send(command: StateCommand): Promise<StateCommandResult> {
     if (this.#closed) return Promise.resolve(UNAVAILABLE)
     if (shareGroupIdProblem(command.groupId) !== undefined) {
-      return Promise.resolve(bareStateResult(ErrorCode.INVALID_GROUP_ID))
+      return Promise.resolve(emptyStateResult(ErrorCode.INVALID_GROUP_ID))
     }
     const giveUpMs = this.#env.clock.monotonicMs() + this.#timeoutMs
     return new Promise((resolve) => {
@@ -84,14 +84,16 @@ export class ShareStateClient {
     for (const queued of this.#queue.splice(0)) {
       const { command } = queued
       const isRouted = command.shard >= 0 || topic === undefined
-      const shard = isRouted ? command.shard : this.#cluster.shardOf(sharePartitionKey(command), topic.partitionCount)
-      const node = topic && this.#cluster.leaderOf({ topicId: topic.topicId, partition: shard })
+      const statePartition = isRouted
+        ? command.shard
+        : this.#cluster.statePartitionOf(sharePartitionKey(command), topic.partitionCount)
+      const node = topic && this.#cluster.leaderOf({ topicId: topic.topicId, partition: statePartition })
       if (node === undefined || (this.#callsInFlight.get(node) ?? 0) >= CALLS_PER_NODE_MAX) {
         this.#retry(queued)
         continue
       }
       const call = byNode.get(node) ?? { weight: 0, all: [] }
-      call.all.push({ ...queued, command: { ...command, shard } })
+      call.all.push({ ...queued, command: { ...command, shard: statePartition } })
       call.weight += COMMAND_WEIGHT + command.stateBatches.length
       byNode.set(node, call)
       if (call.weight < CALL_WEIGHT_MAX) continue

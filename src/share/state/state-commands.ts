@@ -5,7 +5,18 @@ import type { ErrorCode } from '../../protocol/error-codes.ts'
 import { Level } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { structBody } from '../../peers/rpc-bodies.ts'
-import { array, field, int16, int32, int64, int8, type Out, string, struct, uuid } from '../../protocol/schema.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int64,
+  int8,
+  type DecodedValue,
+  string,
+  struct,
+  uuid,
+} from '../../protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
 import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
@@ -65,12 +76,12 @@ export const SHARE_STATE_RPC = defineRpc({
   response: structBody('ShareStateResponse', [field('results', array(stateResult))]),
 })
 
-export type StateCommand = Out<typeof stateCommand>
-export type ReportedState = Out<typeof reportedState>
+export type StateCommand = DecodedValue<typeof stateCommand>
+export type ShareStateReport = DecodedValue<typeof reportedState>
 
 export interface StateCommandResult {
   readonly errorCode: ErrorCode
-  readonly states: readonly ReportedState[]
+  readonly states: readonly ShareStateReport[]
 }
 
 /** The coordinator partition is filled in when the command is sent, except for LIST, whose caller sets it. */
@@ -96,6 +107,6 @@ export function newStateCommand(
   }
 }
 
-export function bareStateResult(errorCode: ErrorCode): StateCommandResult {
+export function emptyStateResult(errorCode: ErrorCode): StateCommandResult {
   return { errorCode, states: [] }
 }

@@ -13,13 +13,13 @@ const { INITIALIZE, READ, WRITE, DELETE, SUMMARIZE } = StateCommandKind
 const PRUNE_MS = 300_000
 const logger = FakeLogger.failingAt('warn')
 
-async function shardRig(log = new ReplicatedLogDouble()) {
+async function statePartitionRig(log = new ReplicatedLogDouble()) {
   const time = new FakeClock()
   const metadata = { hasTopic: true, catchesUp: true, hasRoom: true }
   const configs = resolveBrokerConfigs({
     staticBroker: new Map([['share.coordinator.snapshot.update.records.per.snapshot', '3']]),
   })
-  const shard = new ShareStatePartition({
+  const statePartition = new ShareStatePartition({
     env: { clock: time.clock, timers: time.timers, host: time.host, log: logger },
     log,
     hasRoom: () => metadata.hasRoom,
@@ -33,12 +33,12 @@ async function shardRig(log = new ReplicatedLogDouble()) {
   await time.settle()
   const execute = async (kind: number, fields: Partial<StateCommand> = {}) => {
     const id = { groupId: 'g', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 0 }
-    return (await shard.execute([newStateCommand(kind, id, fields)]))[0]!
+    return (await statePartition.execute([newStateCommand(kind, id, fields)]))[0]!
   }
   return {
     time,
     log,
-    shard,
+    shard: statePartition,
     metadata,
     run: async (kind: number, fields: Partial<StateCommand> = {}) => errorName((await execute(kind, fields)).errorCode),
     observed: async () => ({ createTimestamp: (await execute(SUMMARIZE)).states[0]!.createTimestamp }),
@@ -47,7 +47,7 @@ async function shardRig(log = new ReplicatedLogDouble()) {
 }
 
 test('only the leader that has read the current state may write it', async () => {
-  const { run, startOffset, observed, metadata } = await shardRig()
+  const { run, startOffset, observed, metadata } = await statePartitionRig()
   const write = (stateEpoch: number, leaderEpoch: number) => run(WRITE, { stateEpoch, leaderEpoch, startOffset: 9 })
   assert.equal(await run(READ, { leaderEpoch: 1 }), 'GROUP_ID_NOT_FOUND')
   await run(INITIALIZE, { stateEpoch: 4, startOffset: 2 })
@@ -77,7 +77,7 @@ test('only the leader that has read the current state may write it', async () =>
 })
 
 test('a repeated write is not confirmed before the first is committed', async () => {
-  const { run, log, time } = await shardRig()
+  const { run, log, time } = await statePartitionRig()
   await run(INITIALIZE, { stateEpoch: 1 })
   await run(READ, { leaderEpoch: 1 })
   log.autoCommit = false
@@ -87,7 +87,7 @@ test('a repeated write is not confirmed before the first is committed', async ()
 })
 
 test('pruning advances only past committed snapshots, and loses no state', async () => {
-  const { run, log, time, shard } = await shardRig()
+  const { run, log, time, shard: statePartition } = await statePartitionRig()
   await run(INITIALIZE, { stateEpoch: 1, partition: 1, startOffset: 77 })
   await run(INITIALIZE, { stateEpoch: 1 })
   await run(READ, { leaderEpoch: 1 })
@@ -99,24 +99,24 @@ test('pruning advances only past committed snapshots, and loses no state', async
   log.commit()
   await time.advance(3 * PRUNE_MS)
   assert.deepEqual([log.logStart, log.highWatermark], [12, 14])
-  shard.close()
-  const next = await shardRig(log)
+  statePartition.close()
+  const next = await statePartitionRig(log)
   assert.deepEqual([await next.startOffset(0), await next.startOffset(1)], [9, 77])
 })
 
 test('the state of an unknown topic is removed only when the metadata is current', async () => {
-  const { run, shard, metadata, startOffset } = await shardRig()
+  const { run, shard: statePartition, metadata, startOffset } = await statePartitionRig()
   await run(INITIALIZE, { stateEpoch: 1, startOffset: 3 })
   Object.assign(metadata, { hasTopic: false, catchesUp: false })
-  await shard.removeDeletedTopics()
+  await statePartition.removeDeletedTopics()
   assert.equal(await startOffset(), 3)
   metadata.catchesUp = true
-  await shard.removeDeletedTopics()
+  await statePartition.removeDeletedTopics()
   assert.equal(await startOffset(), undefined)
 })
 
 test('offsets reused after an accepted data loss do not count as finished', async () => {
-  const { run, startOffset } = await shardRig()
+  const { run, startOffset } = await statePartitionRig()
   await run(INITIALIZE, { stateEpoch: 1, startOffset: 9 })
   const eras = (...starts: number[]) => starts.map((start, era) => ({ era, startOffset: start }))
   await run(READ, { leaderEpoch: 1, eraStarts: eras(0) })

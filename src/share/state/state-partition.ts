@@ -10,9 +10,9 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
 import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-state.ts'
 import { DeliveryState } from './share-state.ts'
-import { bareStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import { emptyStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
-import { afterStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
+import { applyStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
 
 export interface ShareStatePartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
@@ -29,19 +29,19 @@ const REMINDER_INTERVAL_MS = 10_000
 
 export class ShareStatePartition {
   readonly #options: ShareStatePartitionOptions
-  readonly #shard: CoordinatorPartition<ShareStateRecord>
+  readonly #partition: CoordinatorPartition<ShareStateRecord>
   #committed = new ShareStateTable()
   /** The offset after the last record in `#committed`. */
   #appliedTo = 0
   /** The committed state plus pending writes. Undefined unless this node is the active coordinator. */
-  #tip: ShareStateTable | undefined
+  #latest: ShareStateTable | undefined
   /** The share partitions in `#committed` that have archiving records, by `sharePartitionKey`. */
-  readonly #owing = new Map<string, SharePartitionId>()
+  readonly #withPendingDeadLetters = new Map<string, SharePartitionId>()
   #isReminderSet = false
 
   constructor(options: ShareStatePartitionOptions) {
     this.#options = options
-    this.#shard = new CoordinatorPartition<ShareStateRecord>({
+    this.#partition = new CoordinatorPartition<ShareStateRecord>({
       env: options.env,
       log: options.log,
       commitTimeoutMs: () => options.cluster.brokerConfigs()['share.coordinator.write.timeout.ms'],
@@ -51,28 +51,28 @@ export class ShareStatePartition {
         apply: (record, { offset }) => this.#apply(record, offset),
         clear: () => {
           this.#committed = new ShareStateTable()
-          this.#owing.clear()
+          this.#withPendingDeadLetters.clear()
           this.#appliedTo = 0
         },
         serve: () => this.#serve(),
-        resign: () => (this.#tip = undefined),
+        resign: () => (this.#latest = undefined),
       },
     })
-    this.#shard.start()
+    this.#partition.start()
   }
 
   close(): void {
-    this.#shard.close()
+    this.#partition.close()
   }
 
   /** The number of share partitions that this node coordinates here. */
   get size(): number {
-    return this.#tip?.size ?? 0
+    return this.#latest?.size ?? 0
   }
 
   /** The committed states, if this node coordinates them. */
   coordinated(): Iterable<StoredShareState> {
-    return this.#tip === undefined ? [] : this.#committed.all()
+    return this.#latest === undefined ? [] : this.#committed.all()
   }
 
   /** Decides the commands in order and appends their records together. Resolves once all state that they read is committed. */
@@ -91,14 +91,14 @@ export class ShareStatePartition {
     })
     // A commit in this epoch confirms the leadership and every earlier write, as a read barrier would.
     const errorCode = await (written ?? this.#confirm())
-    return errorCode === ErrorCode.NONE ? results : commands.map(() => bareStateResult(errorCode))
+    return errorCode === ErrorCode.NONE ? results : commands.map(() => emptyStateResult(errorCode))
   }
 
   /** Removes the state of topics that no longer exist. */
   async removeDeletedTopics(): Promise<void> {
     const { cluster } = this.#options
     const isUnknown = ({ id }: StoredShareState): boolean => cluster.topicById(id.topicId) === undefined
-    const unknown = [...(this.#tip?.all() ?? [])].filter(isUnknown)
+    const unknown = [...(this.#latest?.all() ?? [])].filter(isUnknown)
     // This node's metadata may lag. The topic existed before its state did, so only its absence after catching up proves the deletion.
     if (unknown.length === 0 || !(await cluster.catchUp())) return
     await this.#write(unknown.filter(isUnknown), (tip, { id }) =>
@@ -108,40 +108,40 @@ export class ShareStatePartition {
 
   /** Confirms results that wrote nothing, because they may depend on pending writes or on a leadership that has ended. */
   async #confirm(): Promise<ErrorCode> {
-    const [flushed, confirmed] = await Promise.all([this.#shard.flushed(), this.#shard.confirm()])
+    const [flushed, confirmed] = await Promise.all([this.#partition.flushed(), this.#partition.confirm()])
     return flushed === ErrorCode.NONE ? confirmed : flushed
   }
 
   #apply(record: ShareStateRecord, offset: number): void {
     const { id } = record
-    const stored = afterStateRecord(this.#committed.get(id), record, offset)
+    const stored = applyStateRecord(this.#committed.get(id), record, offset)
     this.#committed.set(id, stored)
     this.#appliedTo = offset + 1
     const batches = stored?.state.stateBatches ?? []
     if (batches.some(({ deliveryState }) => deliveryState === DeliveryState.ARCHIVING)) {
-      this.#owing.set(sharePartitionKey(id), id)
+      this.#withPendingDeadLetters.set(sharePartitionKey(id), id)
       this.#setReminder()
-    } else if (this.#owing.size > 0) {
-      this.#owing.delete(sharePartitionKey(id))
+    } else if (this.#withPendingDeadLetters.size > 0) {
+      this.#withPendingDeadLetters.delete(sharePartitionKey(id))
     }
   }
 
   #setReminder(): void {
-    if (this.#isReminderSet || this.#tip === undefined || this.#owing.size === 0) return
+    if (this.#isReminderSet || this.#latest === undefined || this.#withPendingDeadLetters.size === 0) return
     this.#isReminderSet = true
-    this.#shard.after(REMINDER_INTERVAL_MS, () => {
+    this.#partition.after(REMINDER_INTERVAL_MS, () => {
       this.#isReminderSet = false
-      this.#options.onDeadLettersOwed([...this.#owing.values()])
+      this.#options.onDeadLettersOwed([...this.#withPendingDeadLetters.values()])
       this.#setReminder()
     })
   }
 
   #serve(): void {
     const { cluster } = this.#options
-    this.#tip = this.#committed.copy()
+    this.#latest = this.#committed.copy()
     this.#isReminderSet = false
     this.#setReminder()
-    this.#shard.every(
+    this.#partition.every(
       () => cluster.brokerConfigs()['share.coordinator.state.topic.prune.interval.ms'],
       () => void this.#prune(),
     )
@@ -157,8 +157,8 @@ export class ShareStatePartition {
   ): Promise<ErrorCode> | undefined {
     let settled: Promise<ErrorCode> | undefined
     for (let next = 0; next < items.length;) {
-      const tip = this.#tip
-      if (tip === undefined) return Promise.resolve(this.#shard.unavailable || ErrorCode.NOT_COORDINATOR)
+      const tip = this.#latest
+      if (tip === undefined) return Promise.resolve(this.#partition.unavailable || ErrorCode.NOT_COORDINATOR)
       const records: ShareStateRecord[] = []
       const before: (StoredShareState | undefined)[] = []
       for (let weight = 0; next < items.length && weight < BATCH_WEIGHT_MAX; next++) {
@@ -166,12 +166,12 @@ export class ShareStatePartition {
         if (record === undefined) continue
         const offset = this.#options.log.logEnd.offset + records.length
         before.push(tip.get(record.id))
-        tip.set(record.id, afterStateRecord(before.at(-1), record, offset))
+        tip.set(record.id, applyStateRecord(before.at(-1), record, offset))
         records.push(record)
         weight += 1 + (record.type === 'tombstone' ? 0 : record.value.stateBatches.length)
       }
       if (records.length === 0) break
-      const write = this.#shard.append(records)
+      const write = this.#partition.append(records)
       settled = write.settled
       if (write.accepted) continue
       for (let i = records.length - 1; i >= 0; i--) tip.set(records[i]!.id, before[i])
@@ -185,7 +185,7 @@ export class ShareStatePartition {
     await this.removeDeletedTopics()
     await this.#snapshotColdPartitions()
     const { log } = this.#options
-    if (this.#tip === undefined) return
+    if (this.#latest === undefined) return
     const offset = this.#oldestNeededOffset()
     if (offset <= log.logStart) return
     assert(offset <= log.highWatermark, 'only a committed snapshot replaces earlier records')
@@ -205,7 +205,7 @@ export class ShareStatePartition {
     if (this.#appliedTo - this.#oldestNeededOffset() <= 2 * this.#committed.size) return undefined
     const nowMs = env.clock.nowMs()
     const ageMs = cluster.brokerConfigs()['share.coordinator.cold.partition.snapshot.interval.ms']
-    return this.#write([...(this.#tip?.all() ?? [])], (_tip, { id, state }) =>
+    return this.#write([...(this.#latest?.all() ?? [])], (_tip, { id, state }) =>
       Math.abs(nowMs - state.writeTimestamp) >= ageMs ? nextSnapshot(id, state, nowMs) : undefined,
     )
   }

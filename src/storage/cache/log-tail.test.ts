@@ -85,7 +85,7 @@ class Pair {
     return kept
   }
 
-  clean(to: number, how: 'markClean' | 'letGo'): void {
+  clean(to: number, how: 'markClean' | 'markCleanWithoutReuse'): void {
     this.cleanTo = Math.max(this.cleanTo, to)
     this.written = this.written.filter(({ end }) => end > this.cleanTo)
     this.tail[how](asOffset(this.cleanTo))
@@ -154,7 +154,7 @@ test('reads match appends, referenced bytes stay intact, only clean data is evic
           if (each.kind === 'append') pair.append(each.counts)
           else if (each.kind === 'truncate') pair.truncate(pair.border(each.share))
           else if (each.kind === 'clean') pair.clean(pair.border(each.share), 'markClean')
-          else if (each.kind === 'let-go') pair.clean(pair.border(each.share), 'letGo')
+          else if (each.kind === 'let-go') pair.clean(pair.border(each.share), 'markCleanWithoutReuse')
           else if (each.kind === 'forget') pair.forget(pair.border(each.share))
           else if (each.kind === 'give-back') pair.giveBack(each.share)
           else if (each.kind === 'read' && pair.end > 0) {

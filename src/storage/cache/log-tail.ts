@@ -11,7 +11,7 @@ import {
 } from '../../records/batch-header.ts'
 import { newPiece, type Piece } from './piece.ts'
 import type { ReadRequest, StoredBytes } from '../store.ts'
-import { SHARED_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
+import { SHARED_CHUNK_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
 /** A log's chunks reach this size after a few appends. A smaller buffer costs more CPU time than the appends that fill it. */
 const SMALL_CHUNK_BYTES = 8 * 1024
@@ -70,7 +70,7 @@ export class LogTail {
     const isOpen = last?.state === 'held' && last.isPooled
     if (isOpen && last.to + data.length <= last.memory.length) return last
     const isPooled = data.length <= COPIED_BYTES_MAX
-    const memory = isPooled ? this.#cache.poolFor(data.length).take(this.#roomFor(data.length)) : data
+    const memory = isPooled ? this.#cache.poolFor(data.length).take(this.#chunkSizeFor(data.length)) : data
     return this.#addChunk(base, { memory, isPooled })
   }
 
@@ -85,10 +85,10 @@ export class LogTail {
    * Chooses a new chunk's size. Spare capacity grows with the log's recent traffic, so thousands of quiet logs use little memory.
    * Shared chunks are sized in powers of two, so that the pool can reuse them across logs.
    */
-  #roomFor(bytes: number): number {
+  #chunkSizeFor(bytes: number): number {
     const recentBytes = this.#newBytes + this.#earlierBytes
     const wanted = Math.max(Math.min(2 * recentBytes, SMALL_CHUNK_BYTES), recentBytes / 8)
-    const allowed = Math.min(wanted, SHARED_BYTES_MAX, bytes * APPENDS_PER_CHUNK_MAX)
+    const allowed = Math.min(wanted, SHARED_CHUNK_BYTES_MAX, bytes * APPENDS_PER_CHUNK_MAX)
     const shared = (1 << 30) >>> (Math.clz32(allowed) - 1)
     return shared >= APPENDS_PER_CHUNK_MIN * bytes ? shared : bytes
   }
@@ -107,7 +107,7 @@ export class LogTail {
    * Like `markClean`, for data below `offset` that is in a segment or was deleted. Its memory is not reused, because the journal may
    * still be writing it.
    */
-  letGo(offset: Offset): void {
+  markCleanWithoutReuse(offset: Offset): void {
     for (let i = this.#heldFrom; (this.#chunks[i]?.end ?? Infinity) <= offset; i++) {
       this.#chunks[i]!.isPooled = false
     }
@@ -121,7 +121,7 @@ export class LogTail {
     if (last === undefined || last.end <= offset) return
     // Don't reuse this memory, because writes and reads may still reference the truncated bytes.
     last.isPooled = false
-    last.to = placeOf(last, offset)
+    last.to = positionOfBatch(last, offset)
     last.end = offset
   }
 
@@ -137,7 +137,7 @@ export class LogTail {
     // Always take the oldest remaining chunk, because evicting one may shift the array.
     for (let chunk; (chunk = this.#chunks[this.#from]) !== undefined && chunk.base < offset;) {
       if (chunk.end > offset) {
-        chunk.from = placeOf(chunk, offset)
+        chunk.from = positionOfBatch(chunk, offset)
         chunk.base = offset
         return
       }
@@ -227,7 +227,7 @@ export class LogTail {
     let bytes = 0
     for (let i = this.#chunks.length - 1; (this.#chunks[i]?.end ?? -1) > from; i--) {
       const chunk = this.#chunks[i]!
-      bytes += chunk.to - (chunk.base < from ? placeOf(chunk, from) : chunk.from)
+      bytes += chunk.to - (chunk.base < from ? positionOfBatch(chunk, from) : chunk.from)
     }
     return bytes
   }
@@ -256,7 +256,7 @@ function partOf(
   if (chunk.base >= request.from && chunk.end <= request.below && to - from <= bytesLeft) {
     return { at: from, bytes: to - from, next: chunk.end, whole: true }
   }
-  const at = (chunk.readAt = placeOfRead(chunk, request.from))
+  const at = (chunk.readAt = readStartPosition(chunk, request.from))
   let bytes = 0
   let next = request.from
   while (at + bytes < to) {
@@ -273,14 +273,14 @@ function partOf(
 }
 
 /** Returns the byte position of the first batch that ends above `offset`. */
-function placeOfRead({ memory, from, to, readAt }: TailChunk, offset: Offset): number {
+function readStartPosition({ memory, from, to, readAt }: TailChunk, offset: Offset): number {
   let at = readAt > from && readAt < to && baseOffsetAt(memory, readAt) <= offset ? readAt : from
   while (at < to && lastOffsetAt(memory, at) < offset) at += batchBytesAt(memory, at)
   return at
 }
 
 /** Returns the byte position in the chunk of the batch that starts at `offset`, which must be a batch boundary. */
-function placeOf({ memory, from, to }: TailChunk, offset: Offset): number {
+function positionOfBatch({ memory, from, to }: TailChunk, offset: Offset): number {
   let at = from
   while (at < to && baseOffsetAt(memory, at) < offset) at += batchBytesAt(memory, at)
   return at

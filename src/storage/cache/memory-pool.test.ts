@@ -40,16 +40,16 @@ test('a new buffer is long enough, and at most 25% longer than requested', () =>
 
 test('the least recently returned sizes are evicted first', () => {
   const pool = new MemoryPool()
-  for (const memory of Array.from({ length: 16 }, () => pool.take(MIB))) pool.giveBack(memory)
+  for (const memory of Array.from({ length: 16 }, () => pool.take(MIB))) pool.recycle(memory)
   const small = pool.take(1000)
-  pool.giveBack(small)
+  pool.recycle(small)
   assert.equal(pool.take(1000), small)
 })
 
 test('eviction continues across sizes until the pool is within its limit', () => {
   const pool = new MemoryPool(4096)
   const [one, two, three] = [pool.take(1024), pool.take(2048), pool.take(4096)]
-  for (const memory of [one, two, three]) pool.giveBack(memory)
+  for (const memory of [one, two, three]) pool.recycle(memory)
   const kept = [three, two, one].map((memory) => pool.take(memory.length) === memory)
   assert.deepEqual(kept, [true, false, false])
 })
@@ -57,7 +57,7 @@ test('eviction continues across sizes until the pool is within its limit', () =>
 test('the smallest sufficient free buffer is used, unless it is far too large', () => {
   const pool = new MemoryPool()
   const [small, short, middle, long] = [2048, MIB, 2 * MIB, 8 * MIB].map((size) => pool.take(size))
-  for (const memory of [small!, short!, middle!, long!]) pool.giveBack(memory)
+  for (const memory of [small!, short!, middle!, long!]) pool.recycle(memory)
   assert.ok(pool.take(1.5 * MIB) === middle)
   assert.equal(pool.take(1.5 * MIB).length, 1.5 * MIB)
   assert.ok(pool.take(2 * MIB) === long)

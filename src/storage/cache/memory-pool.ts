@@ -1,14 +1,14 @@
 // A pool of reusable record buffers. With a new buffer for each read or append, V8 would run a full garbage collection every few
 // dozen megabytes, which costs more than the reads and appends themselves.
 
-export interface Lent {
+export interface PooledBuffer {
   /** Exactly the requested number of bytes. They are not zeroed. */
   readonly bytes: Uint8Array
   /** Returns the buffer to the pool, after which it must not be used. If this is never called, the buffer is garbage collected. */
   readonly release: () => void
 }
 
-const KEPT_BYTES_USUALLY = 16 * 1024 * 1024
+const DEFAULT_KEPT_BYTES_MAX = 16 * 1024 * 1024
 const BUFFER_BYTES_MIN = 256
 const LARGE_BYTES_MIN = 64 * 1024
 /** How many times larger than requested a reused buffer may be. Lower for small buffers, because thousands of logs may each hold one. */
@@ -23,15 +23,15 @@ export class MemoryPool {
   #freeBytes = 0
   readonly #keptBytesMax: number
 
-  constructor(keptBytesMax = KEPT_BYTES_USUALLY) {
+  constructor(keptBytesMax = DEFAULT_KEPT_BYTES_MAX) {
     this.#keptBytesMax = keptBytesMax
   }
 
-  lend(length: number): Lent {
+  lend(length: number): PooledBuffer {
     const memory = this.take(length)
     let isLent = true
     const release = (): void => {
-      if (isLent) this.giveBack(memory)
+      if (isLent) this.recycle(memory)
       isLent = false
     }
     return { bytes: memory.subarray(0, length), release }
@@ -54,7 +54,7 @@ export class MemoryPool {
   }
 
   /** Returns a buffer from `take` to the pool. It must not be used afterwards. */
-  giveBack(memory: Uint8Array): void {
+  recycle(memory: Uint8Array): void {
     const ofSize = this.#free.get(memory.length) ?? []
     ofSize.push(memory)
     this.#free.delete(memory.length)

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { NextReads } from './next-reads.ts'
+import { ReadAheadCache } from './next-reads.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, position, World } from '../testing/world.ts'
+import { append, create, position, StoreTestMachine } from '../testing/world.ts'
 
 const MIB = 1 << 20
 /** A read size that fits one batch. */
@@ -13,7 +13,7 @@ const STEP_BYTES = 4000
 
 /** Sets up a segment with six batches, of which a reader has read two, and waits until the disk is idle. */
 async function afterTwoSteps(readAheadBytesMin = STEP_BYTES) {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 0, readAheadBytesMin })
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: MIB })
   const batches = Array.from({ length: 6 }, () => append(log, 3000))
@@ -60,8 +60,8 @@ test('read-ahead data is discarded after a truncation', async () => {
 })
 
 function waiting() {
-  const world = new World()
-  const reads = new NextReads(world.env.timers, 1)
+  const world = new StoreTestMachine()
+  const reads = new ReadAheadCache(world.env.timers, 1)
   const request = { from: asOffset(0), below: asOffset(9), maxBytes: MIB }
   const begin = ({ isStale = false, fails = false } = {}) => {
     const hint = { segment: asOffset(0), offset: asOffset(0), position: 0 }

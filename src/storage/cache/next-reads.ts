@@ -7,9 +7,9 @@ import type { ReadRequest } from '../store.ts'
 /** The limit on the total size of read-ahead data. No read is started that would exceed it. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
 /** Unclaimed data is dropped after this time. Nothing is evicted earlier, because with many readers everything would be read twice. */
-const PATIENCE_MS = 2_000
+const READ_AHEAD_EXPIRY_MS = 2_000
 
-export interface NextRead {
+export interface ReadAheadTask {
   readonly request: ReadRequest
   /** The expected maximum size of the result. */
   readonly bytes: number
@@ -18,17 +18,17 @@ export interface NextRead {
   readonly isStale: () => boolean
 }
 
-interface Begun extends NextRead {
+interface StartedReadAhead extends ReadAheadTask {
   /** Resolves to undefined if the read failed. */
   readonly result: Promise<FileRead | undefined>
   readonly expiry: Timer
 }
 
-export class NextReads {
+export class ReadAheadCache {
   readonly #timers: Pick<Timers, 'after'>
   readonly #bytesMin: number
   /** Started reads, keyed by their start position. */
-  readonly #waiting = new Map<ReadHint, Begun>()
+  readonly #waiting = new Map<ReadHint, StartedReadAhead>()
   #bytes = 0
   #closed = false
 
@@ -39,12 +39,12 @@ export class NextReads {
   }
 
   /** Starts a read-ahead, unless it would exceed the memory limit. */
-  begin(at: ReadHint, next: NextRead): void {
+  begin(at: ReadHint, next: ReadAheadTask): void {
     if (this.#closed || next.request.maxBytes < this.#bytesMin) return
     if (this.#bytes + next.bytes > WAITING_BYTES_MAX) return
     // Ignore errors. The reader repeats the read itself, and gets the error then.
     const result = next.read().catch(() => undefined)
-    const expiry = this.#timers.after(PATIENCE_MS, () => this.#remove(at))
+    const expiry = this.#timers.after(READ_AHEAD_EXPIRY_MS, () => this.#remove(at))
     this.#waiting.set(at, { ...next, result, expiry })
     this.#bytes += next.bytes
   }
@@ -64,7 +64,7 @@ export class NextReads {
     for (const at of this.#waiting.keys()) this.#remove(at)
   }
 
-  #remove(at: ReadHint): Begun | undefined {
+  #remove(at: ReadHint): StartedReadAhead | undefined {
     const next = this.#waiting.get(at)
     if (next === undefined) return undefined
     this.#waiting.delete(at)

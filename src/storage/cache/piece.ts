@@ -5,7 +5,7 @@ import type { Offset } from '../../base/brand.ts'
 import { maxTimestampAt } from '../../records/batch-header.ts'
 
 /** The location of a blob (the bytes of one append) in the journal. */
-export interface JournalPlace {
+export interface JournalLocation {
   readonly sequence: number
   readonly position: number
   readonly bytes: number
@@ -40,7 +40,7 @@ export function newPiece(batches: Batches, memory: Uint8Array, at: number): Piec
 }
 
 /** A piece that recovery found in the checkpoint or the journal. */
-export function storedPiece(batches: Batches, place: JournalPlace): Piece {
+export function storedPiece(batches: Batches, place: JournalLocation): Piece {
   const piece = newPiece(batches, NOT_LOADED, 0)
   piece.sequence = place.sequence
   piece.position = place.position
@@ -55,7 +55,7 @@ export const dataOf = ({ memory, at, bytes }: Piece): Uint8Array => memory.subar
 export const firstTimestampOf = ({ memory, at }: Piece): number => maxTimestampAt(memory, at)
 
 /** Returns the bytes of consecutive pieces, merging those that are adjacent in memory (most are) into one view. */
-export function adjoined(pieces: readonly Piece[]): Uint8Array[] {
+export function coalescedViews(pieces: readonly Piece[]): Uint8Array[] {
   const views: Uint8Array[] = []
   for (let i = 0; i < pieces.length;) {
     const { memory, at } = pieces[i]!

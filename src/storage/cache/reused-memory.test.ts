@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 /** Every append goes through the journal, which has space for all of them, and is written back after a second. */
 const JOURNALED = {
@@ -16,7 +16,7 @@ const JOURNALED = {
 }
 
 test('a batch that the log start passes within the same frame stays intact until the frame is written', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(JOURNALED)
   const [passed, other] = [create(store, 'a'), create(store, 'b')]
   await world.do(store.flush())
@@ -30,11 +30,11 @@ test('a batch that the log start passes within the same frame stays intact until
   await world.do(store.flush())
   world.host.kill()
   const again = await world.open(JOURNALED)
-  assert.deepEqual([found(again, 'a').logStart, found(again, 'b').end.offset], [1, 1])
+  assert.deepEqual([existingLog(again, 'a').logStart, existingLog(again, 'b').end.offset], [1, 1])
 })
 
 test('a chunk is no longer held once a truncation leaves only data that is in the segment', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(JOURNALED)
   const log = create(store)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.log')

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { append, create, World } from '../testing/world.ts'
+import { append, create, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE_LOG = { segmentBytes: 1 << 20, segmentMs: 1_000_000_000, indexIntervalBytes: 1 << 29 }
 
 test('a timestamp lookup finds a batch that is evicted while it reads a file', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({
     tailCacheBytes: 40_000,
     dirtyBytesMax: 1 << 20,

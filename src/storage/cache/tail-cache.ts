@@ -15,7 +15,7 @@ const CHUNK_OVERHEAD_BYTES = 384
 /** The estimated memory overhead of an append until it is in a segment: its piece and its checkpoint entry. */
 export const APPEND_OVERHEAD_BYTES = 200
 /** The maximum size of a chunk that several appends share. A larger chunk holds a single append. */
-export const SHARED_BYTES_MAX = 64 * 1024
+export const SHARED_CHUNK_BYTES_MAX = 64 * 1024
 /** Pool sizes that cover normal fluctuation: a quarter of the tails' limit for small chunks, and tens of megabytes for large appends. */
 const POOLED_BYTES_MAX = { small: 16 * 1024 * 1024, large: 64 * 1024 * 1024 }
 const NO_BYTES = new Uint8Array(0)
@@ -79,7 +79,7 @@ export class TailCache {
   }
 
   poolFor(bytes: number): MemoryPool {
-    return bytes > SHARED_BYTES_MAX ? this.#largePool : this.#smallPool
+    return bytes > SHARED_CHUNK_BYTES_MAX ? this.#largePool : this.#smallPool
   }
 
   hold(chunk: TailChunk): void {
@@ -136,7 +136,7 @@ export class TailCache {
   }
 
   #reuse({ state, isPooled, readers }: TailChunk, memory: Uint8Array): void {
-    if (state === 'gone' && isPooled && readers === 0) this.poolFor(memory.length).giveBack(memory)
+    if (state === 'gone' && isPooled && readers === 0) this.poolFor(memory.length).recycle(memory)
   }
 
   #evict(): void {
@@ -156,4 +156,4 @@ export class TailCache {
   }
 }
 
-const largeBytesOf = ({ memory }: TailChunk): number => (memory.length > SHARED_BYTES_MAX ? memory.length : 0)
+const largeBytesOf = ({ memory }: TailChunk): number => (memory.length > SHARED_CHUNK_BYTES_MAX ? memory.length : 0)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, type DiskCall, found, World } from '../testing/world.ts'
+import { append, create, type DiskCall, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const KIB = 1024
 const LIMIT = 256 * KIB
@@ -27,7 +27,7 @@ const OPTIONS: Partial<OpenStoreOptions> = {
 const isSegmentSync = ({ operation, path }: DiskCall): boolean => operation === 'sync' && path.endsWith('.log')
 
 async function opened(count: number, options: Partial<OpenStoreOptions> = {}) {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ ...OPTIONS, ...options })
   const config = { ...SMALL_LOG, segmentBytes: 1 << 24 }
   const logs = Array.from({ length: count }, (_, i) => create(store, `log-${i}`, config))
@@ -61,7 +61,7 @@ test('above the limit, appends wait for writebacks, but votes and metadata do no
   await world.pass(1000)
   assert.equal(other.durable.offset, 1)
   world.host.powerCut('lose')
-  assert.deepEqual(await world.read(found(await world.open(OPTIONS), 'log-0')), Buffer.concat(sent))
+  assert.deepEqual(await world.read(existingLog(await world.open(OPTIONS), 'log-0')), Buffer.concat(sent))
 })
 
 test('a stream of appends is rejected at the memory limit, however small they are', async () => {

@@ -9,7 +9,7 @@ import type { JournalSlots } from '../journal/journal-slots.ts'
 import type { Log } from '../log/log.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import type { StoreEnv, StoreOptions } from '../options.ts'
-import type { Space } from '../directory/space.ts'
+import type { DiskSpaceManager } from '../directory/space.ts'
 import { APPEND_OVERHEAD_BYTES } from './tail-cache.ts'
 
 /** Short tails are dominated by thread pool round trips rather than bytes, so many are written concurrently. */
@@ -23,19 +23,19 @@ const IDLE_WRITEBACKS_MAX = 64
 /** The multiples of this number, modulo 1, spread evenly over the unit interval. */
 const GOLDEN_RATIO = 0.618034
 
-export interface WritebacksDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
+export interface WritebackSchedulerDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
   readonly options: StoreOptions
   readonly slots: Pick<JournalSlots, 'bytesSince'>
   readonly files: LogFiles
-  readonly space: Space
+  readonly space: DiskSpaceManager
   readonly logs: () => Iterable<Log>
   /** Resumes the appends that `holdsBackAppends` delayed. */
   readonly resumeAppends: () => void
   readonly onError: (error: unknown) => void
 }
 
-export class Writebacks {
-  readonly #deps: WritebacksDeps
+export class WritebackScheduler {
+  readonly #deps: WritebackSchedulerDeps
   readonly #queued = new Set<Log>()
   /** Logs that keep a journal file from being recycled, each with the callback to run after its writeback. */
   readonly #awaited = new Map<Log, () => void>()
@@ -45,7 +45,7 @@ export class Writebacks {
   #idleTimer: Timer | undefined
   #stopped = false
 
-  constructor(deps: WritebacksDeps) {
+  constructor(deps: WritebackSchedulerDeps) {
     this.#deps = deps
   }
 

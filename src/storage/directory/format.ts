@@ -1,22 +1,26 @@
 // Formats a data directory, or reads the identity of an existing one. A directory counts as formatted once its identity file exists.
 // That file is written last, so an interrupted format leaves no data behind, and is simply redone.
 
-import type { LevelRange } from '../../base/format-level.ts'
+import type { FeatureLevelRange } from '../../base/format-level.ts'
 import type { Disk } from '../../env/disk.ts'
 import { CHECKPOINT_FILE, encodeCheckpoint, readCheckpoint, writeCheckpoint } from '../journal/checkpoint.ts'
 import { FormatError } from '../byte-io.ts'
 import { isDiskError } from '../files.ts'
-import { type Identity, newDirectoryId, readIdentity, writeIdentity } from './identity.ts'
-import { listIfThere } from '../segments/log-files.ts'
+import { type DirectoryIdentity, newDirectoryId, readIdentity, writeIdentity } from './identity.ts'
+import { listIfExists } from '../segments/log-files.ts'
 import { NodeState } from '../journal/node-state.ts'
 import type { StoreEnv } from '../options.ts'
 import { StoreError } from '../store.ts'
 
 /** Returns the directory's durable identity, formatting it if needed. A new directory starts at this build's lowest feature level. */
-export async function openDirectory(env: StoreEnv, directory: string, known: LevelRange): Promise<Identity> {
+export async function openDirectory(
+  env: StoreEnv,
+  directory: string,
+  known: FeatureLevelRange,
+): Promise<DirectoryIdentity> {
   const existing = await readIdentity(env.disk, directory, known)
   if (existing !== undefined) return existing
-  await refuseData(env.disk, directory)
+  await throwIfDataExists(env.disk, directory)
   return format(env, directory, known.min)
 }
 
@@ -30,7 +34,7 @@ export async function formatEmpty(disk: Disk, directory: string): Promise<void> 
   await writeCheckpoint(disk, directory, empty, async () => {})
 }
 
-async function format(env: StoreEnv, directory: string, level: number): Promise<Identity> {
+async function format(env: StoreEnv, directory: string, level: number): Promise<DirectoryIdentity> {
   const { disk } = env
   await formatEmpty(disk, directory)
   const identity = { directoryId: newDirectoryId(env.random), level }
@@ -44,7 +48,7 @@ async function format(env: StoreEnv, directory: string, level: number): Promise<
  * Throws if the directory has a checkpoint or log folder that formatting can't have left, which means that the identity file was
  * lost. Formatting would be unsafe, because recovery deletes every log that the new, empty journal does not know.
  */
-async function refuseData(disk: Disk, directory: string): Promise<void> {
+async function throwIfDataExists(disk: Disk, directory: string): Promise<void> {
   let generation: number | undefined
   try {
     generation = (await readCheckpoint(disk, directory))?.cursor.generation.number
@@ -52,7 +56,7 @@ async function refuseData(disk: Disk, directory: string): Promise<void> {
     if (!(error instanceof FormatError)) throw error
     generation = Infinity
   }
-  const logs = (await listIfThere(disk, `${directory}/logs`)) ?? []
+  const logs = (await listIfExists(disk, `${directory}/logs`)) ?? []
   const log = logs.find((name) => /\.\d+$/.test(name))
   if ((generation ?? 0) === 0 && log === undefined) return
   const found = log === undefined ? CHECKPOINT_FILE : `logs/${log}`

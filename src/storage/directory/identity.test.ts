@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { LevelRange } from '../../base/format-level.ts'
+import type { FeatureLevelRange } from '../../base/format-level.ts'
 import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { openStore, type OpenStoreOptions } from '../open-store.ts'
@@ -52,7 +52,7 @@ test('only builds that support the feature level of a directory can open it', as
   machine.host.powerCut('lose')
   const again = await machine.open()
   assert.deepEqual([again.level, again.directoryId], [2, directoryId])
-  const refused = async (levels: LevelRange, message: RegExp): Promise<void> => {
+  const refused = async (levels: FeatureLevelRange, message: RegExp): Promise<void> => {
     await assert.rejects(machine.open({ levels }), (error) => {
       return error instanceof StoreError && error.code === 'corrupt' && message.test(error.message)
     })

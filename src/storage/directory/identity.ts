@@ -2,10 +2,10 @@
 // and the feature level of the directory's contents. Formatting writes it last, so if it is missing, no write was ever accepted.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { Level, levelProblem, type LevelRange } from '../../base/format-level.ts'
+import { Level, unsupportedLevelProblem, type FeatureLevelRange } from '../../base/format-level.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Random } from '../../env/env.ts'
-import { readFileIfThere, writeFileWhole } from '../files.ts'
+import { readFileIfExists, writeFileAtomically } from '../files.ts'
 import { StoreError } from '../store.ts'
 
 export const IDENTITY_FILE = 'chronik.json'
@@ -14,15 +14,19 @@ const FORMAT = 'chronik-data'
 export const STORAGE_VERSION = 3
 const VERSION_OF_FIRST_LEVEL = 2
 
-export interface Identity {
+export interface DirectoryIdentity {
   readonly directoryId: string
   readonly level: number
 }
 
 /** Returns undefined if the directory is not formatted. Throws StoreError if the file is invalid or this build can't use the directory. */
-export async function readIdentity(disk: Disk, directory: string, known: LevelRange): Promise<Identity | undefined> {
+export async function readIdentity(
+  disk: Disk,
+  directory: string,
+  known: FeatureLevelRange,
+): Promise<DirectoryIdentity | undefined> {
   const path = `${directory}/${IDENTITY_FILE}`
-  const bytes = await readFileIfThere(disk, path)
+  const bytes = await readFileIfExists(disk, path)
   if (bytes === undefined) return undefined
   const found = parse(new TextDecoder().decode(bytes))
   if (found === undefined) throw new StoreError('corrupt', `${path} is not a valid identity file`)
@@ -32,18 +36,22 @@ export async function readIdentity(disk: Disk, directory: string, known: LevelRa
       `${directory} has storage format ${found.version}, newer than ${STORAGE_VERSION}: it needs a newer Chronik`,
     )
   }
-  const problem = levelProblem(known, found.level, directory)
+  const problem = unsupportedLevelProblem(known, found.level, directory)
   if (problem !== undefined) throw new StoreError('corrupt', problem)
   return found
 }
 
 /** At the first feature level, writes the format that builds without feature levels can read. They reject all later levels. */
-export async function writeIdentity(disk: Disk, directory: string, { directoryId, level }: Identity): Promise<void> {
+export async function writeIdentity(
+  disk: Disk,
+  directory: string,
+  { directoryId, level }: DirectoryIdentity,
+): Promise<void> {
   const version = level === Level.FIRST ? VERSION_OF_FIRST_LEVEL : STORAGE_VERSION
   const crc = crcOf(version, directoryId, level)
   const said = level === Level.FIRST ? {} : { level }
   const text = `${JSON.stringify({ format: FORMAT, version, ...said, directoryId, crc })}\n`
-  await writeFileWhole(disk, directory, IDENTITY_FILE, new TextEncoder().encode(text))
+  await writeFileAtomically(disk, directory, IDENTITY_FILE, new TextEncoder().encode(text))
 }
 
 function crcOf(version: number, directoryId: string, level: number): number {
@@ -59,7 +67,7 @@ export function newDirectoryId(random: Random): string {
   }
 }
 
-function parse(text: string): (Identity & { readonly version: number }) | undefined {
+function parse(text: string): (DirectoryIdentity & { readonly version: number }) | undefined {
   let value: unknown
   try {
     value = JSON.parse(text)

@@ -3,15 +3,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LEVEL_AGE_FILE } from './level-age.ts'
-import { World } from '../testing/world.ts'
+import { StoreTestMachine } from '../testing/world.ts'
 
 const levels = (max: number) => ({ levels: { min: 1, max } })
 
 test('the count resumes after a restart, and excludes downtime', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   let store = await world.open(levels(2))
   await world.pass(50_000)
-  await world.do(store.levelAge.keep())
+  await world.do(store.levelAge.persistIfDue())
   await world.do(store.close())
   world.host.kill()
   await world.pass(500_000)
@@ -20,7 +20,7 @@ test('the count resumes after a restart, and excludes downtime', async () => {
   // A kill loses at most 10% of the count plus one second.
   for (let seconds = 0; seconds < 100; seconds++) {
     await world.pass(1_000)
-    await world.do(store.levelAge.keep())
+    await world.do(store.levelAge.persistIfDue())
   }
   world.host.kill()
   store = await world.open(levels(2))
@@ -29,13 +29,13 @@ test('the count resumes after a restart, and excludes downtime', async () => {
 })
 
 test('running another build in between resets the count, whether or not it supports feature levels', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   /** Runs a build, and returns the count that it started with. */
   const run = async (max: number, { keeps = true } = {}): Promise<number> => {
     const store = await world.open(levels(max))
     const { ms } = store.levelAge
     await world.pass(50_000)
-    if (keeps) await world.do(store.levelAge.keep())
+    if (keeps) await world.do(store.levelAge.persistIfDue())
     await world.do(store.close())
     world.host.kill()
     return ms
@@ -49,12 +49,12 @@ test('running another build in between resets the count, whether or not it suppo
 })
 
 test('the count resets if its file is damaged or has another version', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const version = '{"format":"chronik-level-age","version":'
   for (const text of ['{"ms":9', `${version}2`, `${version}1,"level":2,"ms":9`]) {
     let store = await world.open(levels(2))
     await world.pass(50_000)
-    await world.do(store.levelAge.keep())
+    await world.do(store.levelAge.persistIfDue())
     await world.do(store.close())
     const path = `/data/journal/${LEVEL_AGE_FILE}`
     const file = await world.do(world.env.disk.open(path, 'write'))
@@ -69,10 +69,10 @@ test('the count resets if its file is damaged or has another version', async () 
 })
 
 test('the count resets if its file is unreadable, and the node still starts', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   let store = await world.open(levels(2))
   await world.pass(50_000)
-  await world.do(store.levelAge.keep())
+  await world.do(store.levelAge.persistIfDue())
   await world.do(store.close())
   world.host.kill()
   world.host.faults.add({ operation: 'read', path: /level-age/, code: 'EIO' })

@@ -7,8 +7,8 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Clock } from '../../env/env.ts'
-import { isDiskError, readFileIfThere, writeFileWhole } from '../files.ts'
-import { type Generation, sameGeneration } from '../journal/journal-frame.ts'
+import { isDiskError, readFileIfExists, writeFileAtomically } from '../files.ts'
+import { type JournalGeneration, sameGeneration } from '../journal/journal-frame.ts'
 
 export const LEVEL_AGE_FILE = 'level-age.json'
 /** The file lives in the journal's folder, so it is set aside along with a damaged journal. Builds that don't know it ignore it. */
@@ -23,21 +23,21 @@ interface Counted {
   readonly level: number
   readonly ms: number
   /** The journal generation of the run that wrote the count. */
-  readonly generation: Generation
+  readonly generation: JournalGeneration
 }
 
-export interface LevelAgeOptions {
+export interface FeatureLevelAgeOptions {
   readonly env: { readonly disk: Disk; readonly clock: Clock }
   readonly directory: string
   /** The latest feature level that this build supports. */
   readonly level: number
   /** The journal generations of this run and of the previous one, whichever build that was. */
-  readonly generation: Generation
-  readonly previous: Generation
+  readonly generation: JournalGeneration
+  readonly previous: JournalGeneration
 }
 
-export class LevelAge {
-  readonly #options: LevelAgeOptions
+export class FeatureLevelAge {
+  readonly #options: FeatureLevelAgeOptions
   /** The time counted before this run. */
   readonly #countedMs: number
   readonly #startedMs: number
@@ -45,17 +45,17 @@ export class LevelAge {
   #nextMs = 0
   #writing: Promise<void> | undefined
 
-  private constructor(options: LevelAgeOptions, countedMs: number) {
+  private constructor(options: FeatureLevelAgeOptions, countedMs: number) {
     this.#options = options
     this.#countedMs = countedMs
     this.#startedMs = options.env.clock.monotonicMs()
   }
 
-  static async open(options: LevelAgeOptions): Promise<LevelAge> {
+  static async open(options: FeatureLevelAgeOptions): Promise<FeatureLevelAge> {
     const { env, directory, level, previous } = options
     const counted = await readCounted(env.disk, `${folderIn(directory)}/${LEVEL_AGE_FILE}`)
     const goesOn = counted !== undefined && counted.level === level && sameGeneration(counted.generation, previous)
-    return new LevelAge(options, goesOn ? counted.ms : 0)
+    return new FeatureLevelAge(options, goesOn ? counted.ms : 0)
   }
 
   get ms(): number {
@@ -63,12 +63,12 @@ export class LevelAge {
   }
 
   /** Persists the count if that is due, so that the next run resumes from it. Call it periodically while the count matters. */
-  async keep(): Promise<void> {
+  async persistIfDue(): Promise<void> {
     const { ms } = this
     if (ms < this.#nextMs || this.#writing !== undefined) return
     const { env, directory, level, generation } = this.#options
     const bytes = encode({ level, ms: Math.floor(ms), generation })
-    const writing = writeFileWhole(env.disk, folderIn(directory), LEVEL_AGE_FILE, bytes)
+    const writing = writeFileAtomically(env.disk, folderIn(directory), LEVEL_AGE_FILE, bytes)
     // The caller gets the error from the `await` below.
     this.#writing = writing.catch(() => undefined)
     try {
@@ -79,7 +79,7 @@ export class LevelAge {
     }
   }
 
-  /** Resolves when no write is in progress. Only another call to `keep` starts a new one. */
+  /** Resolves when no write is in progress. Only another call to `persistIfDue` starts a new one. */
   async idle(): Promise<void> {
     await this.#writing
   }
@@ -88,7 +88,7 @@ export class LevelAge {
 /** Returns undefined if the file can't be read. The count then restarts, which only delays the upgrade. */
 async function readCounted(disk: Disk, path: string): Promise<Counted | undefined> {
   try {
-    const bytes = await readFileIfThere(disk, path)
+    const bytes = await readFileIfExists(disk, path)
     return bytes === undefined ? undefined : parse(new TextDecoder().decode(bytes))
   } catch (error) {
     if (isDiskError(error, 'EIO')) return undefined

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { REPLACED_FILE, ReplacedDirectories } from './replaced-directories.ts'
-import { writeFileWhole } from '../files.ts'
+import { writeFileAtomically } from '../files.ts'
 
 async function world() {
   const simulation = new Simulation(1)
@@ -52,7 +52,7 @@ test('a file with a bad checksum or a newer version is rejected', async () => {
   ] as const
   for (const [text, why] of refused) {
     const bytes = new TextEncoder().encode(text)
-    await simulation.settle(writeFileWhole(disk, '/data', REPLACED_FILE, bytes))
+    await simulation.settle(writeFileAtomically(disk, '/data', REPLACED_FILE, bytes))
     await assert.rejects(simulation.settle(ReplacedDirectories.open(disk, '/data')), why)
   }
 })

@@ -2,9 +2,9 @@
 // is ignored. A replacement is durable before it is reported.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { generationOf, voterOf } from '../../base/directory-id.ts'
+import { directoryGeneration, originalDirectoryId } from '../../base/directory-id.ts'
 import type { Disk } from '../../env/disk.ts'
-import { readFileIfThere, writeFileWhole } from '../files.ts'
+import { readFileIfExists, writeFileAtomically } from '../files.ts'
 import { StoreError } from '../store.ts'
 
 export const REPLACED_FILE = 'replaced.json'
@@ -26,7 +26,7 @@ export class ReplacedDirectories {
   static async open(disk: Disk, directory: string): Promise<ReplacedDirectories> {
     const found = new ReplacedDirectories(disk, directory)
     const path = `${directory}/${REPLACED_FILE}`
-    const bytes = await readFileIfThere(disk, path)
+    const bytes = await readFileIfExists(disk, path)
     if (bytes !== undefined) found.#take(parse(new TextDecoder().decode(bytes), path))
     return found
   }
@@ -54,7 +54,7 @@ export class ReplacedDirectories {
     merge(merged, directoryIds)
     const all = [...merged.values()]
     if (all.join() === this.all.join()) return
-    await writeFileWhole(this.#disk, this.#directory, REPLACED_FILE, encode(all))
+    await writeFileAtomically(this.#disk, this.#directory, REPLACED_FILE, encode(all))
     this.#take(all)
   }
 
@@ -65,8 +65,8 @@ export class ReplacedDirectories {
 
 function merge(byVoter: Map<string, string>, directoryIds: readonly string[]): void {
   for (const id of directoryIds) {
-    const voter = voterOf(id)
-    if (generationOf(id) > generationOf(byVoter.get(voter) ?? voter)) byVoter.set(voter, id)
+    const voter = originalDirectoryId(id)
+    if (directoryGeneration(id) > directoryGeneration(byVoter.get(voter) ?? voter)) byVoter.set(voter, id)
   }
 }
 

@@ -9,7 +9,7 @@ import type { Position } from '../../base/position.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { DESCRIPTOR_BYTES_MAX, StoreError, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const epochs = (...entries: readonly (readonly [number, number])[]) =>
   entries.map(([epoch, start]) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(start) }))
@@ -19,7 +19,7 @@ const entriesOf = (log: StoredLog): number[][] => log.epochs.entries.map(({ epoc
 const LARGE = SMALL_STORE.directBytesMin + 500
 
 test('an install replaces the whole log, holds back the durable end, and allows appends at once', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const vote = { term: 3, votedFor: asNodeId(2), suspect: true }
@@ -50,7 +50,7 @@ test('an install replaces the whole log, holds back the durable end, and allows 
   assert.equal(await world.do(log.snapshots.latest(log.end.offset)), undefined)
   await world.simulation.run({ untilMs: world.simulation.nowMs + 1000 })
   world.host.powerCut('lose')
-  const again = found(await world.open())
+  const again = existingLog(await world.open())
   assert.deepEqual(entriesOf(again), [
     [1, 0],
     [4, 90],
@@ -72,7 +72,7 @@ for (const how of ['kill', 'cut'] as const) {
   for (const at of [0, 2, 4, 9]) {
     test(`an install at ${at} is atomic, ${how} at any step`, async () => {
       for (let step = 0; ; step++) {
-        const world = new World(step)
+        const world = new StoreTestMachine(step)
         const store = await world.open()
         const log = create(store)
         const old = [LARGE, 50, LARGE, 60].map((bytes) => append(log, bytes))
@@ -85,7 +85,7 @@ for (const how of ['kill', 'cut'] as const) {
         await world.simulation.run({ untilMs: world.simulation.nowMs + 0.01 })
         fresh.push(append(log, LARGE))
         const crashed = await world.cutAt(step, store.flush(), how)
-        const again = found(await world.open())
+        const again = existingLog(await world.open())
         const bytes = await world.read(again)
         if (again.end.epoch === 1) {
           assert.ok(crashed, `step ${step}: what was flushed is gone`)
@@ -102,7 +102,7 @@ for (const how of ['kill', 'cut'] as const) {
         const more = Buffer.concat([bytes, append(again, LARGE)])
         await world.simulation.run({ untilMs: world.simulation.nowMs + 200 })
         world.host.powerCut('lose')
-        assert.deepEqual(await world.read(found(await world.open())), more)
+        assert.deepEqual(await world.read(existingLog(await world.open())), more)
         if (!crashed) return
       }
     })
@@ -112,7 +112,7 @@ for (const how of ['kill', 'cut'] as const) {
 test('the first batch after an install may straddle the log start offset', async () => {
   for (const bytes of [50, LARGE]) {
     for (const cut of ['lose', 'keep', 'mix'] as const) {
-      const world = new World()
+      const world = new StoreTestMachine()
       const store = await world.open()
       const log = create(store)
       append(log)
@@ -126,22 +126,22 @@ test('the first batch after an install may straddle the log start offset', async
       await world.simulation.run({ untilMs: world.simulation.nowMs + 1000 })
       world.host.powerCut(cut)
       const reopened = await world.open()
-      const again = found(reopened)
+      const again = existingLog(reopened)
       assert.deepEqual([again.logStart, again.end], [41, position(1, 46)])
       assert.deepEqual(await world.read(again), Buffer.concat(sent))
       await world.do(reopened.close())
       world.host.kill()
-      assert.deepEqual(await world.read(found(await world.open())), Buffer.concat(sent))
+      assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(sent))
     }
   }
-  const log = create(await new World().open())
+  const log = create(await new StoreTestMachine().open())
   log.install({ logStart: asOffset(41), epochs: epochs([1, 0]) })
   const below = testBatch({ baseOffset: 39, epoch: 1, count: 2 })
   assert.throws(() => log.append(below, summarizeBatches(below)), /batch at 39, the end is 41/)
 })
 
 test('a read that races with an install is either correct or out of range', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1 })
   const log = create(store)
   for (const bytes of [LARGE, LARGE, LARGE]) append(log, bytes)
@@ -162,7 +162,7 @@ test('a read that races with an install is either correct or out of range', asyn
 })
 
 test('an install repairs a log that has lost a segment', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   append(create(store), LARGE)
   await world.do(store.close())
@@ -171,18 +171,18 @@ test('an install repairs a log that has lost a segment', async () => {
   await world.do(env.disk.unlink('/data/logs/a.1/00000000000000000000.log'))
   world.host.kill()
   const reopened = await world.open()
-  const log = found(reopened)
+  const log = existingLog(reopened)
   assert.deepEqual(log.damage, { from: 0, to: 1 })
   log.install({ logStart: asOffset(1), epochs: epochs([1, 0]) })
   assert.equal(log.damage, undefined)
   const sent = append(log, LARGE)
   await world.do(reopened.flush())
   world.host.powerCut('lose')
-  assert.deepEqual(await world.read(found(await world.open())), Buffer.from(sent))
+  assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.from(sent))
 })
 
 test('an install is rejected if an epoch starts above the log start or is negative', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const log = create(await world.open())
   const install = (logStart: number, start: number) => () =>
     log.install({ logStart: asOffset(logStart), epochs: epochs([3, start]) })
@@ -194,7 +194,7 @@ for (const how of ['kill', 'cut'] as const) {
   for (const payload of [100, LARGE, 5 * LARGE]) {
     test(`a truncation is atomic with the ${payload}-byte entries after it, ${how} at any step (law R1)`, async () => {
       for (let step = 0; ; step++) {
-        const world = new World(step)
+        const world = new StoreTestMachine(step)
         const store = await world.open()
         const log = create(store)
         const old = [LARGE, 50, LARGE, 60, 70].map((bytes) => append(log, bytes))
@@ -203,7 +203,7 @@ for (const how of ['kill', 'cut'] as const) {
         log.startEpoch(asLeaderEpoch(4))
         const fresh = [old[0]!, append(log, payload), append(log, payload), append(log, 30)]
         const crashed = await world.cutAt(step, store.flush(), how)
-        const again = found(await world.open())
+        const again = existingLog(await world.open())
         const both = JSON.stringify(again.end) === JSON.stringify(position(4, 4))
         const neither = JSON.stringify(again.end) === JSON.stringify(position(1, 5))
         assert.ok(both || (neither && crashed), `step ${step}: ended at ${JSON.stringify(again.end)}`)
@@ -217,7 +217,7 @@ for (const how of ['kill', 'cut'] as const) {
 test('a follower accepts any log start offset up to its end, in memory, journal and files', async () => {
   for (const small of [true, false]) {
     for (const start of [1, 3, 5, 6]) {
-      const world = new World(start)
+      const world = new StoreTestMachine(start)
       const store = await world.open({ tailCacheBytes: 1 })
       const log = create(store)
       const sent = Array.from({ length: 6 }, () => append(log, small ? 40 : LARGE))
@@ -233,7 +233,7 @@ test('a follower accepts any log start offset up to its end, in memory, journal 
       sent.push(append(log, 50))
       await world.do(store.flush())
       world.host.powerCut('lose')
-      const again = found(await world.open())
+      const again = existingLog(await world.open())
       assert.equal(again.logStart, start)
       assert.deepEqual(await world.read(again), Buffer.concat(sent.slice(start)))
       again.truncate(position(1, start))
@@ -243,14 +243,14 @@ test('a follower accepts any log start offset up to its end, in memory, journal 
 })
 
 test('a log start offset above the log end is a programming error', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const log = create(await world.open())
   append(log)
   assert.throws(() => log.advanceLogStart(asOffset(2)), /above the end/)
 })
 
 test('a descriptor is as durable as its log, from journal and checkpoint', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const given = {
     none: undefined,
@@ -277,13 +277,13 @@ test('a descriptor is as durable as its log, from journal and checkpoint', async
     const again = await world.open()
     assert.deepEqual([...again.logs()].map((log) => log.id).toSorted(), Object.keys(given).toSorted())
     for (const [id, descriptor] of Object.entries(given)) {
-      assert.deepEqual(Buffer.from(found(again, id).descriptor), Buffer.from(descriptor ?? []))
+      assert.deepEqual(Buffer.from(existingLog(again, id).descriptor), Buffer.from(descriptor ?? []))
     }
   }
 })
 
 test('the suspect flag is durable with the hard state', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   assert.equal(log.hardState.suspect, false)
@@ -297,7 +297,7 @@ test('the suspect flag is durable with the hard state', async () => {
 })
 
 test('all flushes requested in one event loop turn share one frame', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ journalFileBytes: 1 << 20, journalFirstFileBytes: 1 << 20 })
   const logs = Array.from({ length: 2000 }, (_, i) =>
     store.create(asLogId(`log-${i}`), { directory: 'log', config: SMALL_LOG }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { StoreError, type LogPriority, type Store, type StoredLog } from '../store.ts'
-import { append, create, found, World } from '../testing/world.ts'
+import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const RESERVE = 200_000
 const OPTIONS = {
@@ -11,8 +11,8 @@ const OPTIONS = {
 
 const isFull = (error: unknown): boolean => error instanceof StoreError && error.code === 'storage-full'
 
-async function opened(): Promise<{ readonly world: World; readonly store: Store }> {
-  const world = new World()
+async function opened(): Promise<{ readonly world: StoreTestMachine; readonly store: Store }> {
+  const world = new StoreTestMachine()
   world.host.files.capacityBytes = 4 * RESERVE
   const store = await world.open(OPTIONS)
   for (const id of ['records', 'offsets', 'metadata']) create(store, id)
@@ -20,7 +20,7 @@ async function opened(): Promise<{ readonly world: World; readonly store: Store 
 }
 
 /** Appends until the log rejects a write. Returns the fraction of the reserve that is free once everything is written back. */
-async function fill(world: World, log: StoredLog, payloadBytes: number): Promise<number> {
+async function fill(world: StoreTestMachine, log: StoredLog, payloadBytes: number): Promise<number> {
   try {
     for (;;) {
       append(log, payloadBytes)
@@ -36,27 +36,27 @@ async function fill(world: World, log: StoredLog, payloadBytes: number): Promise
 test('producers stop at the reserve, whether their records go through the journal or not', async () => {
   for (const payloadBytes of [1000, 5000]) {
     const { world, store } = await opened()
-    const free = await fill(world, found(store, 'records'), payloadBytes)
+    const free = await fill(world, existingLog(store, 'records'), payloadBytes)
     assert.ok(free > 0.95 && free < 1.3, `${free} of the reserve is free`)
   }
 })
 
 test('offsets use a part of the reserve, and metadata is accepted after them and after a restart', async () => {
   const { world, store } = await opened()
-  await fill(world, found(store, 'records'), 5000)
-  const free = await fill(world, found(store, 'offsets'), 1000)
+  await fill(world, existingLog(store, 'records'), 5000)
+  const free = await fill(world, existingLog(store, 'offsets'), 1000)
   assert.ok(free > 0.2 && free < 0.5, `${free} of the reserve is free`)
   world.host.powerCut('lose')
   const again = await world.open(OPTIONS)
   assert.ok(again.full)
-  assert.throws(() => append(found(again, 'records')), isFull)
-  append(found(again, 'metadata'))
+  assert.throws(() => append(existingLog(again, 'records')), isFull)
+  append(existingLog(again, 'metadata'))
   await world.do(again.flush())
 })
 
 test('the output of compaction leaves space for offsets and metadata', async () => {
   const { world, store } = await opened()
-  const log = found(store, 'records')
+  const log = existingLog(store, 'records')
   await fill(world, log, 5000)
   const sealed = log.segments().slice(0, -1)
   const range = { from: log.logStart, to: sealed.at(-1)!.endOffset }
@@ -70,5 +70,5 @@ test('the output of compaction leaves space for offsets and metadata', async () 
   }
   await assert.rejects(world.do(copy()), isFull)
   assert.ok(world.host.files.freeBytes > RESERVE / 3)
-  append(found(store, 'offsets'))
+  append(existingLog(store, 'offsets'))
 })

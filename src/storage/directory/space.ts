@@ -59,7 +59,7 @@ export async function measureSpace(disk: Disk, options: StoreOptions): Promise<F
   return { freeBytes, reserveBytes: Math.min(freeBytesMin, sizeBytes * RESERVE_SHARE_MAX) }
 }
 
-export interface SpaceDeps {
+export interface DiskSpaceManagerDeps {
   readonly disk: Disk
   readonly timers: Timers
   readonly clock: Clock
@@ -74,8 +74,8 @@ export interface SpaceDeps {
   readonly onError: (error: unknown) => void
 }
 
-export class Space {
-  readonly #deps: SpaceDeps
+export class DiskSpaceManager {
+  readonly #deps: DiskSpaceManagerDeps
   #measured: FileSystemSpace
   #measuredMs: number
   /** Bytes written since the last measurement began. */
@@ -91,7 +91,7 @@ export class Space {
   #probes = 0
   #closed = false
 
-  constructor(deps: SpaceDeps) {
+  constructor(deps: DiskSpaceManagerDeps) {
     this.#deps = deps
     this.#measured = deps.measured
     this.#measuredMs = deps.clock.monotonicMs()
@@ -122,7 +122,7 @@ export class Space {
    * system can't see what this one has yet to write.
    */
   get dirtyBytesMax(): number {
-    return Math.min(this.#deps.options.dirtyBytesMax, this.#unseenBytesMax)
+    return Math.min(this.#deps.options.dirtyBytesMax, this.#unwrittenBytesMax)
   }
 
   /** Whether there is enough disk space to add a journal file that is not strictly needed. */
@@ -145,7 +145,7 @@ export class Space {
   /** Reserves space for part of a rewritten segment before it is written. Throws StoreError `storage-full`. */
   admitRewrite(bytes: number, kind: RewriteKind): void {
     this.refresh()
-    if (!this.#leaves(bytes, REWRITE_FLOORS[kind])) {
+    if (!this.#leavesReserve(bytes, REWRITE_FLOORS[kind])) {
       throw new StoreError('storage-full', `not enough disk space for the ${kind} of a segment`)
     }
     this.wrote(bytes)
@@ -174,12 +174,12 @@ export class Space {
     const { clock, options, onError } = this.#deps
     if (this.#measuring !== undefined || this.#closed) return
     const isOld = clock.monotonicMs() - this.#measuredMs >= options.probeMs
-    if (isOld || this.#writtenBytes > this.#unseenBytesMax / 2) this.#measure().catch(onError)
+    if (isOld || this.#writtenBytes > this.#unwrittenBytesMax / 2) this.#measure().catch(onError)
   }
 
   /** Starts rejecting producers if only the reserve is left. */
   check(): void {
-    if (!this.#leaves(0, 1)) this.#becomeLow()
+    if (!this.#leavesReserve(0, 1)) this.#becomeLow()
   }
 
   /**
@@ -215,12 +215,12 @@ export class Space {
     return this.freeBytes - this.#deps.cache.heldBytes - journalBytes
   }
 
-  get #unseenBytesMax(): number {
+  get #unwrittenBytesMax(): number {
     const reserve = this.#reserveBytes
     return Math.max((this.freeBytes - reserve) / 4, reserve / 8)
   }
 
-  #leaves(bytes: number, floor: number): boolean {
+  #leavesReserve(bytes: number, floor: number): boolean {
     return this.#availableBytes - bytes >= floor * this.#reserveBytes
   }
 
@@ -228,7 +228,7 @@ export class Space {
     const { options, slots } = this.#deps
     const wanted = this.#queuedBytes + bytes
     const isProduced = priority === 'records' && origin === 'new'
-    const queuedBytesMax = Math.min(options.queuedBytesMax, isProduced ? this.#unseenBytesMax : Infinity)
+    const queuedBytesMax = Math.min(options.queuedBytesMax, isProduced ? this.#unwrittenBytesMax : Infinity)
     if (wanted > queuedBytesMax && this.#queuedBytes > 0 && bytes > 0 && priority !== 'metadata') {
       return `${this.#queuedBytes} bytes are already waiting to be written`
     }
@@ -240,13 +240,13 @@ export class Space {
     const isOpen = isProduced ? !this.full : !this.#isExhausted
     // An append larger than a journal file gets a file of its own, in addition to its space in a segment.
     const diskBytes = bytes > options.journalFileBytes ? 2 * bytes : bytes
-    if (isOpen && this.#leaves(diskBytes, 1)) return undefined
+    if (isOpen && this.#leavesReserve(diskBytes, 1)) return undefined
     if (isOpen) this.#becomeLow()
     const isJustFull = priority === 'records' && this.#probes < JUST_FULL.probes
     const floor = Math.max(FLOORS[priority][origin], isJustFull ? JUST_FULL.floor : 0)
-    if (isOpen && this.#leaves(diskBytes, floor)) return undefined
+    if (isOpen && this.#leavesReserve(diskBytes, floor)) return undefined
     // Journal files are preallocated, so topics can be deleted even when the file system is completely full.
-    if (priority === 'metadata' && slots.dataRoom >= wanted) return undefined
+    if (priority === 'metadata' && slots.freeDataBytes >= wanted) return undefined
     return `the disk is full: ${this.freeBytes} bytes are free`
   }
 
@@ -291,7 +291,7 @@ export class Space {
     this.#probes++
     const enough = Math.min(this.#reserveBytes / 4, 2 * options.journalFileBytes)
     if (this.#isExhausted && this.freeBytes > enough && (await retry())) this.#isExhausted = false
-    this.#isLow = !this.#leaves(0, 1 + RESUME_MARGIN)
+    this.#isLow = !this.#leavesReserve(0, 1 + RESUME_MARGIN)
     if (this.full) return this.#schedule()
     logger.info('disk space is available again', { event: 'disk', freeBytes: this.freeBytes })
   }

@@ -7,10 +7,10 @@ import { FileCache } from '../segments/file-cache.ts'
 import { IndexStore } from './index-store.ts'
 import { STORE_DEFAULTS } from '../options.ts'
 import { testBatch } from '../testing/batches.ts'
-import { World } from '../testing/world.ts'
+import { StoreTestMachine } from '../testing/world.ts'
 
 test('concurrent readers of one index do not inflate its size and evict all other indexes', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { disk, log } = world.env
   await world.do(disk.makeDirectory('/a'))
   const indexes = new IndexStore(disk, new FileCache(disk, 8), log, STORE_DEFAULTS)

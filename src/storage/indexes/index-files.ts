@@ -8,7 +8,7 @@ import { type Disk, DiskError, type DiskFile } from '../../env/disk.ts'
 import type { Logger } from '../../env/env.ts'
 import { int32At } from '../../records/batch-header.ts'
 import type { FileCache } from '../segments/file-cache.ts'
-import { isDiskError, readWholeFile, unlinkIfThere } from '../files.ts'
+import { isDiskError, readWholeFile, unlinkIfExists } from '../files.ts'
 import { segmentFile } from '../segments/segment-files.ts'
 import { OFFSET_ENTRY_BYTES, type SegmentIndex, TIME_ENTRY_BYTES } from './segment-index.ts'
 
@@ -135,7 +135,7 @@ export class IndexFiles {
 
   async #unlink(path: string): Promise<void> {
     await this.#files.forget(path)
-    await unlinkIfThere(this.#disk, path)
+    await unlinkIfExists(this.#disk, path)
   }
 }
 
@@ -146,7 +146,7 @@ export async function trimOffsetIndex(disk: Disk, directory: string, base: Offse
     await trimFile(disk, path, bytes)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    await unlinkIfThere(disk, path)
+    await unlinkIfExists(disk, path)
   }
   // An earlier file of this name may have been deleted without an fsync.
   await disk.syncDirectory(directory)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, type DiskCall, found, position, World } from '../testing/world.ts'
+import { append, create, type DiskCall, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const FILE = '/data/logs/a.1/00000000000000000000'
 const LARGE_LOG = { ...SMALL_LOG, segmentBytes: 1 << 30, segmentMs: Number.MAX_SAFE_INTEGER }
@@ -14,10 +14,10 @@ const BATCH_BYTES = 1061
 const isSegmentRead = ({ operation, path }: DiskCall) => operation === 'read' && path.endsWith('.log')
 const read = async (log: StoredLog, offset: number) =>
   log.read({ from: asOffset(offset), below: asOffset(offset + 1), maxBytes: 1 })
-const savedEntries = async (world: World) => ((await world.bytesOf(`${FILE}.index`)) ?? 0) / 8
+const savedEntries = async (world: StoreTestMachine) => ((await world.bytesOf(`${FILE}.index`)) ?? 0) / 8
 
 /** Every batch but a segment's first gets an index entry. */
-async function fill(world: World, log: StoredLog, batches: number, baseMs = 1000) {
+async function fill(world: StoreTestMachine, log: StoredLog, batches: number, baseMs = 1000) {
   for (let i = 1; i <= batches; i++) {
     append(log, BATCH_BYTES - 61, baseMs + log.end.offset)
     if (i % 10 === 0) await world.do(log.settled())
@@ -26,7 +26,7 @@ async function fill(world: World, log: StoredLog, batches: number, baseMs = 1000
 }
 
 async function crashedWith(batches: number) {
-  const world = new World()
+  const world = new StoreTestMachine()
   await fill(world, create(await world.openAtLevel(), 'a', LARGE_LOG), batches)
   world.host.kill()
   return world
@@ -34,7 +34,7 @@ async function crashedWith(batches: number) {
 
 test('a scan that ends during a truncation saves no entry for the truncated batches', async () => {
   const world = await crashedWith(10)
-  const log = found(await world.openAtLevel({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
+  const log = existingLog(await world.openAtLevel({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
   const { disk } = world
   disk.holds = isSegmentRead
   // The write starts a catch-up, which saves the index when it ends.
@@ -53,7 +53,7 @@ test('a scan that ends during a truncation saves no entry for the truncated batc
 
 for (const kind of ['log', 'timeindex']) {
   test(`a read of the .${kind} file that outlasts a truncation hides no later timestamp`, async () => {
-    const world = new World()
+    const world = new StoreTestMachine()
     const store = await world.openAtLevel()
     await fill(world, create(store, 'a', LARGE_LOG), 10)
     await world.do(store.close())
@@ -72,7 +72,7 @@ for (const kind of ['log', 'timeindex']) {
       return { ...file, read: lateRead }
     }
     if (kind === 'log') await world.do(disk.unlink(`${FILE}.index`))
-    const log = found(await world.openAtLevel())
+    const log = existingLog(await world.openAtLevel())
     const reading = read(log, 2)
     await world.pass(50)
     assert.equal(reads, 1)
@@ -88,7 +88,7 @@ for (const kind of ['log', 'timeindex']) {
 for (const when of ['before', 'after']) {
   test(`a lookup that starts ${when} the file is truncated survives a rebuild for the old length`, async () => {
     const world = await crashedWith(560)
-    const log = found(await world.openAtLevel())
+    const log = existingLog(await world.openAtLevel())
     await world.do(read(log, 500))
     const { disk } = world
     disk.holds = isSegmentRead
@@ -108,14 +108,14 @@ for (const when of ['before', 'after']) {
 
 for (const event of ['restart', 'truncation']) {
   test(`the index file keeps growing after a ${event}, although nobody reads`, async () => {
-    const world = new World()
+    const world = new StoreTestMachine()
     const options = { indexSaveBytes: 30 * BATCH_BYTES }
     const store = await world.openAtLevel(options)
     let log = create(store, 'a', LARGE_LOG)
     await fill(world, log, 20)
     if (event === 'restart') {
       await world.do(store.close())
-      log = found(await world.openAtLevel(options))
+      log = existingLog(await world.openAtLevel(options))
     } else log.truncate(position(1, 18))
     await fill(world, log, 20)
     const calls = world.disk.calls.length
@@ -126,7 +126,7 @@ for (const event of ['restart', 'truncation']) {
 }
 
 test('a seal that completes before the journal commit still takes effect', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.openAtLevel()
   const [log, other] = [create(store), create(store, 'b')]
   await fill(world, log, 10)
@@ -143,7 +143,7 @@ test('a seal that completes before the journal commit still takes effect', async
 })
 
 test('writes alone evict indexes, whose files are still completed without a scan', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.openAtLevel({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
   const config = { ...SMALL_LOG, segmentBytes: 200 * BATCH_BYTES }
   const logs = ['a', 'b', 'c'].map((id) => create(store, id, config))
@@ -170,14 +170,14 @@ test('recovery trims the index of a segment file that is too short', async () =>
 })
 
 test('indexes that fall behind together are each loaded once, and survive reads that evict them', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const options = { indexEntriesMax: 50, indexSaveBytes: 50 * BATCH_BYTES }
   const ids = ['a', 'b', 'c', 'd']
   let store = await world.openAtLevel(options)
   for (const id of ids) await fill(world, create(store, id, LARGE_LOG), 40)
   await world.do(store.close())
   store = await world.openAtLevel(options)
-  const logs = ids.map((id) => found(store, id))
+  const logs = ids.map((id) => existingLog(store, id))
   const calls = world.disk.calls.length
   for (let round = 0; round < 15; round++) {
     for (const log of logs) for (let i = 0; i < 10; i++) append(log, 1000, 1000 + log.end.offset)
@@ -195,7 +195,7 @@ test('a shutdown does not wait for the end of a catch-up', async () => {
   const world = await crashedWith(400)
   const store = await world.openAtLevel({ indexSaveBytes: 1 })
   world.disk.holds = isSegmentRead
-  await fill(world, found(store), 1)
+  await fill(world, existingLog(store), 1)
   const closing = store.close()
   world.disk.release()
   await world.do(closing)
@@ -206,7 +206,7 @@ test('a catch-up scan that hit corruption is not repeated', async () => {
   const world = await crashedWith(10)
   const file = await world.do(world.disk.open(`${FILE}.log`, 'write'))
   await world.do(file.write([new Uint8Array(61)], 5 * BATCH_BYTES))
-  const log = found(await world.openAtLevel({ indexSaveBytes: 1 }))
+  const log = existingLog(await world.openAtLevel({ indexSaveBytes: 1 }))
   for (let i = 0; i < 5; i++) await fill(world, log, 1)
   assert.equal(world.disk.calls.filter(isSegmentRead).length, 1)
 })

@@ -7,7 +7,7 @@ import { Level } from '../../base/format-level.ts'
 import { int32At, putInt32 } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const BATCHES = 560
 const PAYLOAD_BYTES = 4000
@@ -16,7 +16,7 @@ const INDEX = '/data/logs/a.1/00000000000000000000.index'
 /** The greatest timestamp is near the start, where a scan of the segment's end would miss it. */
 const timestampOf = (offset: number): number => (offset === 7 ? 9000 : 1000 + offset)
 
-async function appendMany(world: World, log: StoredLog): Promise<Uint8Array[]> {
+async function appendMany(world: StoreTestMachine, log: StoredLog): Promise<Uint8Array[]> {
   const batches = []
   for (let i = 0; i < BATCHES; i++) {
     batches.push(append(log, PAYLOAD_BYTES, timestampOf(log.end.offset)))
@@ -27,26 +27,26 @@ async function appendMany(world: World, log: StoredLog): Promise<Uint8Array[]> {
 }
 
 async function crashed(level?: number) {
-  const world = new World()
+  const world = new StoreTestMachine()
   const log = create(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
   const batches = await appendMany(world, log)
   world.host.kill()
   return { world, batches }
 }
 
-async function batchAt(world: World, log: StoredLog, offset: number): Promise<Uint8Array> {
+async function batchAt(world: StoreTestMachine, log: StoredLog, offset: number): Promise<Uint8Array> {
   const request = { from: asOffset(offset), below: asOffset(offset + 1), maxBytes: 1 }
   const { chunks } = await world.do(Promise.resolve(log.read(request)))
   return new Uint8Array(Buffer.concat(chunks))
 }
 
-const segmentReads = ({ disk }: World): number =>
+const segmentReads = ({ disk }: StoreTestMachine): number =>
   disk.calls.filter(({ operation, path }) => operation === 'read' && path.endsWith('.log')).length
 
 test('the first read after a crash scans only the end of the segment, also after a second crash', async () => {
   const { world, batches } = await crashed()
   for (let crash = 1; crash <= 2; crash++) {
-    const log = found(await world.open())
+    const log = existingLog(await world.open())
     const offset = batches.length - 100
     assert.deepEqual(await batchAt(world, log, offset), batches[offset])
     // Each run of batches would take 35 reads.
@@ -65,7 +65,7 @@ test('an offset index that an older version may have left stale is deleted, dura
   assert.ok((await world.do(file.size())) > 0)
   await world.openAtLevel()
   world.host.powerCut('lose')
-  const log = found(await world.open())
+  const log = existingLog(await world.open())
   assert.equal(await world.bytesOf(INDEX), undefined)
   assert.deepEqual(await batchAt(world, log, 500), batches[500])
 })
@@ -74,12 +74,12 @@ test('a search by timestamp after a crash covers the whole segment, also after a
   for (const isRestarted of [false, true]) {
     const { world } = await crashed()
     let store = await world.open()
-    await batchAt(world, found(store), 500)
+    await batchAt(world, existingLog(store), 500)
     if (isRestarted) {
       await world.do(store.close())
       store = await world.open()
     }
-    const seek = () => world.do(found(store).seekTimestamp(5000, asOffset(BATCHES)))
+    const seek = () => world.do(existingLog(store).seekTimestamp(5000, asOffset(BATCHES)))
     assert.equal(await seek(), 7)
     assert.equal(await seek(), 7)
   }
@@ -97,7 +97,7 @@ test('wrong offset entries never give a wrong batch', async () => {
     await world.do(file.read(bytes, 0))
     for (let at = 4; at < bytes.length; at += 8) putInt32(bytes, at, int32At(bytes, at) + shift)
     await world.do(file.write([bytes], 0))
-    const log = found(await world.open())
+    const log = existingLog(await world.open())
     for (const offset of [550, 200, 3]) {
       assert.deepEqual(await batchAt(world, log, offset), batches[offset])
     }
@@ -107,7 +107,7 @@ test('wrong offset entries never give a wrong batch', async () => {
 
 test('reads keep their index while one scan rebuilds the time index', async () => {
   const { world } = await crashed()
-  const log = found(await world.open())
+  const log = existingLog(await world.open())
   await batchAt(world, log, 500)
   const below = asOffset(BATCHES)
   const requests = [400, 410, 420, 430].flatMap((offset) => [
@@ -121,7 +121,7 @@ test('reads keep their index while one scan rebuilds the time index', async () =
 test('a clean stop saves an index that has no time entries', async () => {
   const { world } = await crashed()
   const store = await world.open()
-  await batchAt(world, found(store), 500)
+  await batchAt(world, existingLog(store), 500)
   await world.do(store.close())
   assert.equal(await world.bytesOf(INDEX), 8 * (BATCHES - 1))
 })
@@ -129,13 +129,13 @@ test('a clean stop saves an index that has no time entries', async () => {
 test('no index entry survives its truncated batch, whenever the power fails during a truncation', async () => {
   for (const isLoaded of [false, true]) {
     for (let step = 0, hasFailed = true; hasFailed; step++) {
-      const world = new World(step)
+      const world = new StoreTestMachine(step)
       const store = await world.openAtLevel()
       const written = create(store)
       for (let i = 0; i < 10; i++) append(written, 1000)
       await world.do(written.settled())
       await world.do(store.close())
-      const log = found(await world.open())
+      const log = existingLog(await world.open())
       if (isLoaded) await batchAt(world, log, 8)
       log.truncate(position(1, 4))
       let steps = 0
@@ -146,7 +146,7 @@ test('no index entry survives its truncated batch, whenever the power fails duri
       world.host.onDiskStep = undefined
       hasFailed = !world.host.alive
       world.host.kill()
-      const { end } = found(await world.open())
+      const { end } = existingLog(await world.open())
       world.host.powerCut('lose')
       const entries = ((await world.bytesOf(INDEX)) ?? 0) / 8
       assert.ok(entries < end.offset, `step ${step}: ${entries} entries for ${end.offset} batches`)

@@ -8,13 +8,13 @@ import { FileCache } from '../segments/file-cache.ts'
 import { IndexStore } from './index-store.ts'
 import { STORE_DEFAULTS } from '../options.ts'
 import { testBatch } from '../testing/batches.ts'
-import { World } from '../testing/world.ts'
+import { StoreTestMachine } from '../testing/world.ts'
 
 const BATCHES = 6
 
 /** Creates a segment of equally sized batches, and an index that covers the first `covered` of them. */
 async function segmentOf(covered: number, intervalBytes = 1) {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { disk, log } = world.env
   const parts: Uint8Array[] = []
   for (let i = 0; i < BATCHES; i++) parts.push(testBatch({ baseOffset: i, epoch: 1 }))

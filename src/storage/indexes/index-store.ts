@@ -29,7 +29,7 @@ export interface IndexedSegment {
   readonly intervalBytes: number
 }
 
-interface Cached {
+interface CachedIndex {
   /** The path of the segment file. */
   readonly path: string
   readonly directory: string
@@ -52,11 +52,11 @@ export class IndexStore {
   readonly #log: Logger
   readonly #limits: IndexLimits
   /** By path, least recently read first. */
-  readonly #cache = new Map<string, Cached>()
+  readonly #cache = new Map<string, CachedIndex>()
   #entries = 0
   /** The paths of the active segments whose next write starts a catch-up. One runs at a time, so that they do not evict each other. */
   readonly #lagging = new Set<string>()
-  #catchingUp: Cached | undefined
+  #catchingUp: CachedIndex | undefined
   #isStopping = false
 
   constructor(disk: Disk, files: FileCache, log: Logger, limits: IndexLimits) {
@@ -159,13 +159,13 @@ export class IndexStore {
   }
 
   /** Discards an index that turned out to be wrong, so that its next use scans the segment. */
-  distrust(directory: string, base: Offset): Promise<void> {
+  invalidate(directory: string, base: Offset): Promise<void> {
     this.#log.warn(MISMATCH, { directory, base })
     return this.remove(directory, base)
   }
 
   /** Returns a readable cache entry. It is cached before its files are loaded, so that a truncation also drops a loading index. */
-  #readable(segment: IndexedSegment): Cached {
+  #readable(segment: IndexedSegment): CachedIndex {
     const known = this.#cache.get(pathOf(segment))
     if (known !== undefined && !known.isWriteOnly) {
       this.#cache.delete(known.path)
@@ -185,7 +185,7 @@ export class IndexStore {
     return cached
   }
 
-  async #complete(cached: Cached, segment: IndexedSegment): Promise<SegmentIndex> {
+  async #complete(cached: CachedIndex, segment: IndexedSegment): Promise<SegmentIndex> {
     const { index } = cached
     const from = index.coveredTo
     if (from >= segment.bytes) return index
@@ -207,7 +207,7 @@ export class IndexStore {
   }
 
   /** Reads go on using the old index until the new one is complete. */
-  async #rebuild(cached: Cached, segment: IndexedSegment): Promise<void> {
+  async #rebuild(cached: CachedIndex, segment: IndexedSegment): Promise<void> {
     const index = emptyIndex(segment)
     await this.#scan(segment, index).finally(() => (cached.rebuilding = undefined))
     cached.index = index
@@ -226,17 +226,17 @@ export class IndexStore {
     )
   }
 
-  async #save(cached: Cached): Promise<void> {
+  async #save(cached: CachedIndex): Promise<void> {
     if (!this.#isCurrent(cached)) return
     await this.#files.save(cached.directory, cached.index)
     if (cached.isWriteOnly) cached.index.forgetSaved()
   }
 
-  #isCurrent(cached: Cached): boolean {
+  #isCurrent(cached: CachedIndex): boolean {
     return this.#cache.get(cached.path) === cached
   }
 
-  #add(segment: IndexedSegment): Cached {
+  #add(segment: IndexedSegment): CachedIndex {
     const [path, index] = [pathOf(segment), emptyIndex(segment)]
     const cached = { path, directory: segment.directory, isWriteOnly: false, index, counted: 0 }
     this.#drop(path)
@@ -244,7 +244,7 @@ export class IndexStore {
     return cached
   }
 
-  #count(cached: Cached): void {
+  #count(cached: CachedIndex): void {
     if (cached.isWriteOnly || !this.#isCurrent(cached)) return
     this.#entries += cached.index.entries - cached.counted
     cached.counted = cached.index.entries
@@ -255,7 +255,7 @@ export class IndexStore {
   }
 
   /** Evicts an index. An active segment keeps a write-only one, or everything written from now on would later have to be scanned. */
-  #evict({ path, directory, index, writtenTo }: Cached): void {
+  #evict({ path, directory, index, writtenTo }: CachedIndex): void {
     this.#drop(path)
     if (index.coveredTo !== writtenTo) return
     // Use a copy, because a reader may still be using the complete index.

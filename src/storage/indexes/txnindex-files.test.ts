@@ -8,7 +8,7 @@ import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
-import { append, create, found, World } from '../testing/world.ts'
+import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const update = (base: number) => ({
   generation: 0,
@@ -18,17 +18,17 @@ const update = (base: number) => ({
 })
 
 test('the checkpoint survives a power cut but not an install, and the files are deleted with their log', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const names = () =>
     world.host.files.files().flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
   const first = await world.open()
   await world.do(first.raiseLevel(Level.TRANSACTIONS))
   append(create(first))
   await world.do(first.flush())
-  for (const base of [1, 2]) assert.ok(await world.do(found(first).txnIndex.save(update(base))))
+  for (const base of [1, 2]) assert.ok(await world.do(existingLog(first).txnIndex.save(update(base))))
   assert.deepEqual(names().toSorted(), ['00000000000000000002.txnindex', 'txnindex.checkpoint'])
   world.host.powerCut('lose')
-  const log = found(await world.open())
+  const log = existingLog(await world.open())
   assert.deepEqual(await world.do(log.txnIndex.readCheckpoint()), Uint8Array.of(2))
   log.install({ logStart: asOffset(0), epochs: log.epochs.entries.slice() })
   const stale = log.txnIndex.save(update(3))
@@ -36,7 +36,7 @@ test('the checkpoint survives a power cut but not an install, and the files are 
   assert.equal(await world.do(stale), false)
   world.host.powerCut('lose')
   const store = await world.open()
-  assert.equal(await world.do(found(store).txnIndex.readCheckpoint()), undefined)
+  assert.equal(await world.do(existingLog(store).txnIndex.readCheckpoint()), undefined)
   store.drop(asLogId('a'))
   await world.do(store.close())
   assert.deepEqual(names(), [])
@@ -48,13 +48,13 @@ test('a dropped log keeps its folder until a slow index or snapshot write has en
     snapshot: (log: StoredLog) => log.snapshots.save(log.end, Uint8Array.of(1)),
   }
   for (const [name, write] of Object.entries(writes)) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const store = await world.open()
     await world.do(store.raiseLevel(Level.TRANSACTIONS))
     append(create(store))
     await world.do(store.flush())
     world.disk.holds = ({ path }) => path.includes(name)
-    const written = write(found(store))
+    const written = write(existingLog(store))
     store.drop(asLogId('a'))
     await world.do(store.flush())
     await world.pass(1000)
@@ -67,7 +67,7 @@ test('a dropped log keeps its folder until a slow index or snapshot write has en
 })
 
 test('a repair deletes the checkpoint', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const first = await world.open({ tailCacheBytes: 1 })
   await world.do(first.raiseLevel(Level.TRANSACTIONS))
   const created = create(first)
@@ -77,7 +77,7 @@ test('a repair deletes the checkpoint', async () => {
   const file = await world.do(world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'))
   await world.do(file.write([new Uint8Array(100)], sent[0]!.length + 500))
   await world.do(file.close())
-  const log = found(await world.open({ tailCacheBytes: 1 }))
+  const log = existingLog(await world.open({ tailCacheBytes: 1 }))
   const request = { from: asOffset(1), below: log.end.offset, maxBytes: 1 }
   await assert.rejects(world.do((async () => log.read(request))()))
   assert.ok(await world.do(log.txnIndex.readCheckpoint()))
@@ -86,7 +86,7 @@ test('a repair deletes the checkpoint', async () => {
 })
 
 test('a marker is accepted when producers are refused for lack of space', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   world.host.files.capacityBytes = 800_000
   const store = await world.open({ freeBytesMin: 200_000 })
   const log = create(store)
@@ -101,7 +101,7 @@ test('a marker is accepted when producers are refused for lack of space', async 
 })
 
 test('the process exits before an install takes effect if the checkpoint cannot be durably deleted', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   await world.do(store.raiseLevel(Level.TRANSACTIONS))
   const log = create(store)

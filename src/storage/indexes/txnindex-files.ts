@@ -5,8 +5,8 @@
 import type { Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Host, Logger } from '../../env/env.ts'
-import { isDiskError, readFileIfThere, unlinkIfThere, writeFileWhole } from '../files.ts'
-import { listIfThere } from '../segments/log-files.ts'
+import { isDiskError, readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
+import { listIfExists } from '../segments/log-files.ts'
 import { TXNINDEX_CHECKPOINT, txnIndexName } from '../segments/segment-files.ts'
 import type { TxnIndexStore, TxnIndexUpdate } from '../store.ts'
 
@@ -64,7 +64,7 @@ export class TxnIndexFiles implements TxnIndexStore {
     const { disk, directory, host } = this.#options
     return this.#enqueue(async () => {
       try {
-        await unlinkIfThere(disk, `${directory}/${TXNINDEX_CHECKPOINT}`)
+        await unlinkIfExists(disk, `${directory}/${TXNINDEX_CHECKPOINT}`)
         await disk.syncDirectory(directory)
       } catch (error) {
         if (!isDiskError(error, 'ENOENT')) host.fatal('an index file could not be deleted', error)
@@ -87,7 +87,7 @@ export class TxnIndexFiles implements TxnIndexStore {
   async #read(name: string): Promise<Uint8Array | undefined> {
     const { disk, directory, logger } = this.#options
     try {
-      return await readFileIfThere(disk, `${directory}/${name}`)
+      return await readFileIfExists(disk, `${directory}/${name}`)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       logger.warn('an index file could not be read', { directory, name, why: error.code })
@@ -101,13 +101,13 @@ export class TxnIndexFiles implements TxnIndexStore {
     try {
       await ready()
       for (const { base, bytes } of changed) {
-        await writeFileWhole(disk, directory, txnIndexName(base), bytes)
+        await writeFileAtomically(disk, directory, txnIndexName(base), bytes)
       }
-      await writeFileWhole(disk, directory, TXNINDEX_CHECKPOINT, checkpoint)
+      await writeFileAtomically(disk, directory, TXNINDEX_CHECKPOINT, checkpoint)
       const names = new Set(kept.map(txnIndexName))
-      for (const name of (await listIfThere(disk, directory)) ?? []) {
+      for (const name of (await listIfExists(disk, directory)) ?? []) {
         const isObsolete = /^\d{20}\.txnindex(\.tmp)?$/.test(name) && !names.has(name)
-        if (isObsolete) await unlinkIfThere(disk, `${directory}/${name}`)
+        if (isObsolete) await unlinkIfExists(disk, `${directory}/${name}`)
       }
       return true
     } catch (error) {

@@ -10,8 +10,8 @@ import { asLogId, asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import type { Disk } from '../../env/disk.ts'
 import { ByteReader, ByteWriter, FormatError, NewerFormatError } from '../byte-io.ts'
-import { readFileIfThere, writeFileWhole } from '../files.ts'
-import type { Generation } from './journal-frame.ts'
+import { readFileIfExists, writeFileAtomically } from '../files.ts'
+import type { JournalGeneration } from './journal-frame.ts'
 import { decodeConfig, readDescriptor, encodeConfig, writeDescriptor, NO_DESCRIPTOR } from './journal-record.ts'
 import { LogState } from './log-state.ts'
 import { NodeState } from './node-state.ts'
@@ -27,13 +27,13 @@ const RELEASED_VERSION = 3
 const VERSION = 4
 const MAGIC = 0x43484350
 const HEAD_BYTES = 16
-const LOG_BYTES_USUALLY = 512
+const LOG_BYTES_ESTIMATE = 512
 /** The encoded size of a piece. A segment takes slightly less. */
 const PIECE_BYTES = 52
 
 /** Where the journal continues after the checkpoint. */
 export interface JournalCursor {
-  readonly generation: Generation
+  readonly generation: JournalGeneration
   /** LSN of the next frame. */
   readonly nextLsn: number
   /** The CRC of the previous frame; 0 at the start of a generation. */
@@ -91,9 +91,9 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
 
 /** Presizes the buffer, because a checkpoint can be megabytes, and growing to that size would create as much garbage again. */
 function estimatedBytes({ logs }: NodeState): number {
-  let bytes = LOG_BYTES_USUALLY
+  let bytes = LOG_BYTES_ESTIMATE
   for (const { tail, segments } of logs.values())
-    bytes += LOG_BYTES_USUALLY + (tail.length + segments.length) * PIECE_BYTES
+    bytes += LOG_BYTES_ESTIMATE + (tail.length + segments.length) * PIECE_BYTES
   return bytes
 }
 
@@ -211,7 +211,7 @@ function decodePiece(input: ByteReader): Piece {
 
 /** Returns undefined if there is no checkpoint. Throws FormatError if it is corrupt. */
 export async function readCheckpoint(disk: Disk, directory: string): Promise<Checkpoint | undefined> {
-  const bytes = await readFileIfThere(disk, `${directory}/${CHECKPOINT_FILE}`)
+  const bytes = await readFileIfExists(disk, `${directory}/${CHECKPOINT_FILE}`)
   return bytes === undefined ? undefined : decodeCheckpoint(bytes)
 }
 
@@ -222,5 +222,5 @@ export async function writeCheckpoint(
   bytes: Uint8Array,
   beforeRename: () => Promise<void>,
 ): Promise<void> {
-  await writeFileWhole(disk, directory, CHECKPOINT_FILE, bytes, beforeRename)
+  await writeFileAtomically(disk, directory, CHECKPOINT_FILE, bytes, beforeRename)
 }

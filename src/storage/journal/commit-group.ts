@@ -3,7 +3,7 @@
 import type { JournalRecord } from './journal-record.ts'
 import type { Frame } from './journal-writer.ts'
 import type { Log } from '../log/log.ts'
-import type { Mark } from '../log/log-op.ts'
+import type { DurableMark } from '../log/log-op.ts'
 import type { NodeState } from './node-state.ts'
 import type { Piece } from '../cache/piece.ts'
 import type { StoredHardState } from '../store.ts'
@@ -12,9 +12,9 @@ import type { StoredHardState } from '../store.ts'
 export interface LogCommit {
   readonly log: Log
   /** The truncations and installs, in order. */
-  cuts: Mark[] | undefined
+  cuts: DurableMark[] | undefined
   /** The last change, if it follows all of `cuts`. */
-  last: Mark | undefined
+  last: DurableMark | undefined
   hardState: StoredHardState | undefined
   /** True if segment files must be deleted, truncated or replaced after the commit. */
   changesFiles: boolean
@@ -72,7 +72,7 @@ export class CommitGroup {
     return this.#current
   }
 
-  mark(log: Log, mark: Mark): void {
+  mark(log: Log, mark: DurableMark): void {
     const commit = this.touch(log)
     if (mark.cut) (commit.cuts ??= []).push(mark)
     commit.last = mark.cut ? undefined : mark

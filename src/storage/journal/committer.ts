@@ -15,7 +15,7 @@ import type { Env } from '../../env/env.ts'
 import { CommitGroup, type LogCommit } from './commit-group.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import { RECORD_BYTES_MAX } from './journal-record.ts'
-import { compoundBytes, FILES_FOLLOW, isAsItWas, opBytes } from './op-rules.ts'
+import { truncationFrameBytes, OP_CHANGES_FILES, areReplacedSegmentsUnchanged, opBytes } from './op-rules.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { Log } from '../log/log.ts'
 import type { AppendOp, InstallOp, QueuedOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
@@ -35,7 +35,7 @@ export interface CommitHooks {
   journalFull(bytes: number): void
   /** Called once truncations, installs, log start changes or drops are durable, so that they can be applied to the files. */
   filesMayFollow(log: Log): void
-  /** Whether producers' appends must wait for memory. `roomChanged` ends the wait. */
+  /** Whether producers' appends must wait for memory. `retryStalled` ends the wait. */
   holdsBackAppends(): boolean
   /** After each group. */
   committed(commits: readonly LogCommit[]): void
@@ -90,7 +90,7 @@ export class Committer {
   }
 
   /** Retries the stalled logs, because space may have become available. */
-  roomChanged(): void {
+  retryStalled(): void {
     const stalled = [...this.#stalled]
     this.#stalled.clear()
     for (const log of stalled) this.wake(log)
@@ -137,13 +137,13 @@ export class Committer {
         if (!this.#takeAppends(group, log, isHeldBack)) return
         continue
       }
-      if (FILES_FOLLOW[op.kind] && (files.isBusy || files.isSwapping)) return
-      if (op.kind === 'truncate' && !this.#resolved(log)) return
+      if (OP_CHANGES_FILES[op.kind] && (files.isBusy || files.isSwapping)) return
+      if (op.kind === 'truncate' && !this.#areTruncationsResolved(log)) return
       if (op.kind === 'install' && log.txnIndex.isDiscarding) return
       if (op.kind === 'create' && !op.isFree()) return
       const opened: boolean = compound || op.kind === 'truncate'
-      if (op.kind === 'truncate' && !this.#hasPlace(group, log, compoundBytes(log))) return
-      if (!opened && op.kind !== 'marker' && !this.#hasPlace(group, log, opBytes(log, op))) return
+      if (op.kind === 'truncate' && !this.#fitsOrPostpone(group, log, truncationFrameBytes(log))) return
+      if (!opened && op.kind !== 'marker' && !this.#fitsOrPostpone(group, log, opBytes(log, op))) return
       queue.shift()
       if (op.kind === 'replace') this.#takeReplace(group, log, op, compound)
       else this.#take(group, log, op)
@@ -192,7 +192,7 @@ export class Committer {
       case 'truncate':
         this.#takeTruncate(group, log, op)
         // Release chunks now, because what remains of them may already be in the segment, and no writeback may follow.
-        log.tail.letGo(log.cleanBelow)
+        log.tail.markCleanWithoutReuse(log.cleanBelow)
         break
       case 'install':
         this.#takeInstall(group, log, op)
@@ -202,15 +202,15 @@ export class Committer {
         this.#noteRemoved(log, op.offset)
         group.add(log, { type: op.kind, incarnation, offset: op.offset })
         // This may also have removed data that was only in the journal.
-        log.tail.letGo(log.cleanBelow)
-        this.#filesFollow(group, log)
+        log.tail.markCleanWithoutReuse(log.cleanBelow)
+        this.#scheduleFileChanges(group, log)
         break
       case 'drop':
         if (op.tombstone !== undefined) {
           group.add(log, { type: 'tombstone', incarnation, hardState: op.tombstone })
         }
         group.add(log, { type: 'drop', incarnation })
-        this.#filesFollow(group, log)
+        this.#scheduleFileChanges(group, log)
         log.lifecycle.dropJournaled()
         return
       case 'marker':
@@ -237,7 +237,7 @@ export class Committer {
         if (segment.baseOffset >= offset) log.files.planRemoval(segment.baseOffset)
         else if (segment.endOffset > offset) log.files.planCut(segment.baseOffset)
       }
-      this.#filesFollow(group, log)
+      this.#scheduleFileChanges(group, log)
     }
     group.add(log, { type: 'truncate', incarnation: log.incarnation, epoch, offset, keptBytes })
   }
@@ -245,7 +245,7 @@ export class Committer {
   #takeInstall(group: CommitGroup, log: Log, op: InstallOp): void {
     if (log.queue.hardState?.floor !== undefined) this.#addHardState(group, log)
     for (const segment of log.state.segments) log.files.planRemoval(segment.baseOffset)
-    this.#filesFollow(group, log)
+    this.#scheduleFileChanges(group, log)
     const { logStart, begin = logStart, epochs, tombstonesRemovedBelow = asOffset(0) } = op.to
     const above = begin > logStart ? { begin } : {}
     const { incarnation } = log
@@ -256,13 +256,13 @@ export class Committer {
   #takeReplace(group: CommitGroup, log: Log, op: ReplaceOp, compound: boolean): void {
     const first = op.replaced[0]
     const last = op.replaced.at(-1)
-    if (compound || first === undefined || last === undefined || !isAsItWas(log, op)) {
+    if (compound || first === undefined || last === undefined || !areReplacedSegmentsUnchanged(log, op)) {
       op.done(false)
       return
     }
     for (const { baseOffset } of op.replaced.slice(1)) log.files.planRemoval(baseOffset)
     log.files.planSwap(first.baseOffset, op)
-    this.#filesFollow(group, log)
+    this.#scheduleFileChanges(group, log)
     const { revision, bytes, crc, maxTimestampMs, tombstonesRemovedBelow } = op
     group.add(log, {
       type: 'replace',
@@ -283,7 +283,7 @@ export class Committer {
     }
   }
 
-  #filesFollow(group: CommitGroup, log: Log): void {
+  #scheduleFileChanges(group: CommitGroup, log: Log): void {
     log.files.blockUntil(this.#writer.nextLsn)
     group.touch(log).changesFiles = true
   }
@@ -291,7 +291,7 @@ export class Committer {
   #takeExtents(group: CommitGroup, log: Log): boolean {
     const { written } = log.files
     if (written === undefined) return true
-    if (!this.#hasPlace(group, log, [written.extents.length * RECORD_BYTES_MAX, 0])) return false
+    if (!this.#fitsOrPostpone(group, log, [written.extents.length * RECORD_BYTES_MAX, 0])) return false
     for (const extent of written.extents) {
       const epoch = log.state.epochs.last
       group.add(log, { type: 'extent', incarnation: log.incarnation, epoch, ...extent })
@@ -312,7 +312,7 @@ export class Committer {
     if (copyUpTo === 0) return true
     for (const piece of log.state.tail) {
       if (piece.sequence > copyUpTo) continue
-      if (!this.#hasPlace(group, log, [RECORD_BYTES_MAX, piece.bytes])) return false
+      if (!this.#fitsOrPostpone(group, log, [RECORD_BYTES_MAX, piece.bytes])) return false
       const data = dataOf(piece)
       group.addCopy(log, piece, data, crc32c(data))
     }
@@ -321,7 +321,7 @@ export class Committer {
 
   #takeHardState(group: CommitGroup, log: Log): void {
     if (log.queue.hardState === undefined || !log.lifecycle.isCreateJournaled) return
-    if (this.#hasPlace(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
+    if (this.#fitsOrPostpone(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
   }
 
   #addHardState(group: CommitGroup, log: Log): void {
@@ -338,7 +338,7 @@ export class Committer {
   }
 
   /** Whether every queued truncation knows its byte position. All must, because they share one frame with the operations between them. */
-  #resolved(log: Log): boolean {
+  #areTruncationsResolved(log: Log): boolean {
     let cutTo: number = log.state.fileEnd
     for (const op of log.queue) {
       // Truncations after an install don't affect the existing files.
@@ -353,7 +353,7 @@ export class Committer {
   }
 
   /** Whether the frame has space for this many more bytes of control records and data. If not, the log is postponed. */
-  #hasPlace(group: CommitGroup, log: Log, [metaBytes, dataBytes]: readonly [number, number]): boolean {
+  #fitsOrPostpone(group: CommitGroup, log: Log, [metaBytes, dataBytes]: readonly [number, number]): boolean {
     const bytes = group.frame.bytesWith(metaBytes, dataBytes)
     if (this.#slots.fits(bytes, true)) return true
     this.#postpone(group, log, bytes)

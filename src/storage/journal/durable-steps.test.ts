@@ -5,20 +5,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { FileCache } from '../segments/file-cache.ts'
-import { writeFileWhole } from '../files.ts'
+import { writeFileAtomically } from '../files.ts'
 import { IndexStore } from '../indexes/index-store.ts'
 import { STORE_DEFAULTS } from '../options.ts'
-import { planParts, SegmentWriter } from '../segments/segment-writer.ts'
+import { planSegmentWrites, SegmentWriter } from '../segments/segment-writer.ts'
 import { newPiece, type Piece } from '../cache/piece.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
-import { append, create, found, isStep, position, World } from '../testing/world.ts'
+import { append, create, existingLog, isDurabilityStep, position, StoreTestMachine } from '../testing/world.ts'
 
 interface Scenario {
   readonly name: string
   /** Sets up the scenario, and returns the function that starts it. */
-  readonly prepare: (world: World) => Promise<() => Promise<unknown>>
+  readonly prepare: (world: StoreTestMachine) => Promise<() => Promise<unknown>>
   /** The required disk operations, in order. */
   readonly steps: readonly string[]
 }
@@ -118,7 +118,7 @@ const SCENARIOS: readonly Scenario[] = [
       await world.do(left.write([new Uint8Array(9000)], 0))
       const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
       await world.do(writer.ensureDirectory('/logs/a'))
-      return () => writer.write('/logs/a', planParts(undefined, [piece()], SMALL_LOG))
+      return () => writer.write('/logs/a', planSegmentWrites(undefined, [piece()], SMALL_LOG))
     },
     steps: [`truncate /logs/a/${LOG_FILE}.log`, `sync /logs/a/${LOG_FILE}.log`, 'syncDirectory /logs/a'],
   },
@@ -128,9 +128,9 @@ const SCENARIOS: readonly Scenario[] = [
       const { disk } = world
       await world.do(disk.makeDirectory('/logs'))
       const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
-      const parts = planParts(undefined, [piece()], SMALL_LOG)
+      const parts = planSegmentWrites(undefined, [piece()], SMALL_LOG)
       await world.do(writer.write('/logs/a', parts))
-      return () => writer.takeBack('/logs/a', parts)
+      return () => writer.truncateFailedWrite('/logs/a', parts)
     },
     steps: [`truncate /logs/a/${LOG_FILE}.log`],
   },
@@ -166,7 +166,7 @@ const SCENARIOS: readonly Scenario[] = [
   },
   ...(['long', 'short'] as const).map((length) => ({
     name: `a start that finds a segment too ${length}`,
-    prepare: async (world: World) => {
+    prepare: async (world: StoreTestMachine) => {
       const file = await closedSegment(world)
       await world.do(file.truncate(length === 'long' ? 5000 : 2000))
       return () => world.opening()
@@ -202,7 +202,7 @@ const SCENARIOS: readonly Scenario[] = [
       const { disk } = world
       const left = await world.do(disk.open('/x.tmp', 'create'))
       await world.do(left.write([new Uint8Array(100)], 0))
-      return () => writeFileWhole(disk, '', 'x', Buffer.from('short'))
+      return () => writeFileAtomically(disk, '', 'x', Buffer.from('short'))
     },
     steps: ['truncate /x.tmp', 'sync /x.tmp', 'rename /x', 'syncDirectory '],
   },
@@ -315,7 +315,7 @@ function piece(): Piece {
 }
 
 /** The only segment file of a store that was closed. */
-async function closedSegment(world: World) {
+async function closedSegment(world: StoreTestMachine) {
   const store = await world.open()
   append(create(store), 3000)
   await world.do(store.close())
@@ -324,11 +324,11 @@ async function closedSegment(world: World) {
 }
 
 /** A log whose only segment lost its end. */
-async function shortenedLog(world: World): Promise<StoredLog> {
+async function shortenedLog(world: StoreTestMachine): Promise<StoredLog> {
   const file = await closedSegment(world)
   await world.do(file.truncate(2000))
   world.host.kill()
-  const log = found(await world.openAtLevel())
+  const log = existingLog(await world.openAtLevel())
   assert.deepEqual(log.damage, { from: 0, to: 1 })
   return log
 }
@@ -340,16 +340,16 @@ function repair(log: StoredLog): Promise<unknown> {
 
 for (const { name, prepare, steps } of SCENARIOS) {
   test(`${name}: each step is done and waited for`, async () => {
-    const world = new World()
+    const world = new StoreTestMachine()
     const begin = await prepare(world)
     const before = world.disk.steps.length
     await world.do(begin())
     assert.deepEqual(world.disk.steps.slice(before), steps)
     for (const [i, step] of steps.entries()) {
-      const other = new World()
+      const other = new StoreTestMachine()
       const beginOther = await prepare(other)
       let left = i
-      other.disk.holds = (call) => isStep(call) && left-- === 0
+      other.disk.holds = (call) => isDurabilityStep(call) && left-- === 0
       assert.equal(await other.settles(beginOther()), false, `not waited for: ${step}`)
       assert.equal(other.disk.steps.at(-1), step, 'nothing is done before it has come to an end')
     }
@@ -357,16 +357,16 @@ for (const { name, prepare, steps } of SCENARIOS) {
 }
 
 test('a partial file left by a crash does not leak into its replacement', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { disk } = world
   const left = await world.do(disk.open('/x.tmp', 'create'))
   await world.do(left.write([new Uint8Array(100)], 0))
-  await world.do(writeFileWhole(disk, '', 'x', Buffer.from('short')))
+  await world.do(writeFileAtomically(disk, '', 'x', Buffer.from('short')))
   assert.equal(await world.bytesOf('/x'), 5)
 })
 
 test('a journal file is safe to use even if a killed process never fsynced its directory entry', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   // The first call belongs to the startup itself, and must succeed for files to be created.
   let times = 0
   world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/journal' && times++ > 0
@@ -378,6 +378,6 @@ test('a journal file is safe to use even if a killed process never fsynced its d
   const bytes = append(create(store), 50)
   await world.do(store.flush())
   world.host.powerCut('lose')
-  const again = found(await world.open())
+  const again = existingLog(await world.open())
   assert.deepEqual(await world.read(again), Buffer.from(bytes))
 })

@@ -3,7 +3,7 @@
 
 import type { Log } from '../log/log.ts'
 
-export class Flushes {
+export class FlushBatcher {
   readonly #logs: () => Iterable<Log>
   /** The next pass, which has not started yet. */
   #next: Promise<void> | undefined

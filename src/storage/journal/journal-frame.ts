@@ -15,40 +15,40 @@ import { ByteReader, ByteWriter, FormatError, NewerFormatError } from '../byte-i
 
 /** Version 2 adds descriptors to create records, `suspect` to hard state, and install records. */
 const JOURNAL_VERSION = 2
-export const SLOT_HEAD_BYTES = 64
-export const FRAME_HEAD_BYTES = 48
+export const SLOT_HEADER_BYTES = 64
+export const JOURNAL_FRAME_HEADER_BYTES = 48
 const SLOT_MAGIC = 0x4348524a
 export const FRAME_MAGIC = 0x43485246
 
 /** Identifies one run of the store: an increasing number, plus a random salt in case a run crashed before its number was persisted. */
-export interface Generation {
+export interface JournalGeneration {
   readonly number: number
   readonly salt: number
 }
 
-export const sameGeneration = (generation: Generation, other: Generation): boolean =>
+export const sameGeneration = (generation: JournalGeneration, other: JournalGeneration): boolean =>
   generation.number === other.number && generation.salt === other.salt
 
-export interface SlotHead {
-  readonly generation: Generation
+export interface SlotHeader {
+  readonly generation: JournalGeneration
   /** The file's sequence number in the journal. It increases by one per file, across generations. */
   readonly sequence: number
   readonly capacity: number
   readonly firstLsn: number
 }
 
-export interface FrameHead {
+export interface JournalFrameHeader {
   readonly metaBytes: number
   readonly dataBytes: number
   readonly records: number
-  readonly generation: Generation
+  readonly generation: JournalGeneration
   readonly lsn: number
   readonly previousCrc: number
   readonly crc: number
 }
 
-export function encodeSlotHead(head: SlotHead): Uint8Array {
-  const out = new ByteWriter(SLOT_HEAD_BYTES)
+export function encodeSlotHeader(head: SlotHeader): Uint8Array {
+  const out = new ByteWriter(SLOT_HEADER_BYTES)
   out.u32(SLOT_MAGIC)
   out.u16(JOURNAL_VERSION)
   out.u16(0)
@@ -57,18 +57,18 @@ export function encodeSlotHead(head: SlotHead): Uint8Array {
   out.i64(head.sequence)
   out.i64(head.capacity)
   out.i64(head.firstLsn)
-  out.bytes(new Uint8Array(SLOT_HEAD_BYTES - 4 - out.length))
+  out.bytes(new Uint8Array(SLOT_HEADER_BYTES - 4 - out.length))
   out.u32(crc32c(out.view()))
   return out.view()
 }
 
 /** Returns undefined if there is no intact header (an unused slot or a torn write). Throws FormatError for a newer version. */
-export function decodeSlotHead(bytes: Uint8Array): SlotHead | undefined {
-  if (bytes.length < SLOT_HEAD_BYTES) return undefined
+export function decodeSlotHeader(bytes: Uint8Array): SlotHeader | undefined {
+  if (bytes.length < SLOT_HEADER_BYTES) return undefined
   const input = new ByteReader(bytes)
   if (input.u32() !== SLOT_MAGIC) return undefined
-  const crc = new ByteReader(bytes, SLOT_HEAD_BYTES - 4).u32()
-  if (crc !== crc32c(bytes.subarray(0, SLOT_HEAD_BYTES - 4))) return undefined
+  const crc = new ByteReader(bytes, SLOT_HEADER_BYTES - 4).u32()
+  if (crc !== crc32c(bytes.subarray(0, SLOT_HEADER_BYTES - 4))) return undefined
   const version = input.u16()
   if (version > JOURNAL_VERSION) {
     throw new NewerFormatError(`journal version ${version} is newer than ${JOURNAL_VERSION}, the newest known here`)
@@ -83,14 +83,14 @@ export function decodeSlotHead(bytes: Uint8Array): SlotHead | undefined {
 }
 
 export const frameBytes = (metaBytes: number, dataBytes: number): number =>
-  Math.ceil((FRAME_HEAD_BYTES + metaBytes + dataBytes) / 8) * 8
+  Math.ceil((JOURNAL_FRAME_HEADER_BYTES + metaBytes + dataBytes) / 8) * 8
 
 /** Encodes the header of a frame whose encoded records are `meta`. */
-export function encodeFrameHead(
-  head: Omit<FrameHead, 'crc' | 'metaBytes'>,
+export function encodeJournalFrameHeader(
+  head: Omit<JournalFrameHeader, 'crc' | 'metaBytes'>,
   meta: Uint8Array,
 ): { readonly bytes: Uint8Array; readonly crc: number } {
-  const out = new ByteWriter(FRAME_HEAD_BYTES)
+  const out = new ByteWriter(JOURNAL_FRAME_HEADER_BYTES)
   out.u32(FRAME_MAGIC)
   out.u32(meta.length)
   out.u32(head.dataBytes)
@@ -107,8 +107,8 @@ export function encodeFrameHead(
 }
 
 /** Returns undefined if the bytes can't be a frame header. Does not check the CRC, because `frameCrc` needs the meta section. */
-export function decodeFrameHead(bytes: Uint8Array, at: number): FrameHead | undefined {
-  if (at + FRAME_HEAD_BYTES > bytes.length) return undefined
+export function decodeJournalFrameHeader(bytes: Uint8Array, at: number): JournalFrameHeader | undefined {
+  if (at + JOURNAL_FRAME_HEADER_BYTES > bytes.length) return undefined
   const input = new ByteReader(bytes, at)
   if (input.u32() !== FRAME_MAGIC) return undefined
   const metaBytes = input.u32()
@@ -124,8 +124,8 @@ export function decodeFrameHead(bytes: Uint8Array, at: number): FrameHead | unde
 }
 
 /** The CRC that the frame at `at` should carry. */
-export function frameCrc(bytes: Uint8Array, at: number, head: FrameHead): number {
-  const meta = at + FRAME_HEAD_BYTES
+export function frameCrc(bytes: Uint8Array, at: number, head: JournalFrameHeader): number {
+  const meta = at + JOURNAL_FRAME_HEADER_BYTES
   const covered = bytes.subarray(at, meta - 4)
   return crc32c(bytes.subarray(meta, meta + head.metaBytes), crc32c(covered))
 }

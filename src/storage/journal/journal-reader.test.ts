@@ -7,18 +7,18 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { ByteWriter, FormatError } from '../byte-io.ts'
 import {
-  decodeSlotHead,
-  encodeFrameHead,
-  encodeSlotHead,
+  decodeSlotHeader,
+  encodeJournalFrameHeader,
+  encodeSlotHeader,
   frameBytes,
-  FRAME_HEAD_BYTES,
-  SLOT_HEAD_BYTES,
-  type Generation,
+  JOURNAL_FRAME_HEADER_BYTES,
+  SLOT_HEADER_BYTES,
+  type JournalGeneration,
 } from './journal-frame.ts'
-import { replayJournal, type ReadableSlot, type ReadFrame } from './journal-reader.ts'
+import { replayJournal, type ReadableSlot, type ReplayedFrame } from './journal-reader.ts'
 import { encodeRecord } from './journal-record.ts'
 
-const GENERATION: Generation = { number: 4, salt: 77 }
+const GENERATION: JournalGeneration = { number: 4, salt: 77 }
 
 interface Written {
   readonly bytes: Uint8Array
@@ -37,11 +37,14 @@ function frame(lsn: number, previousCrc: number, data: Uint8Array, generation = 
     bytes: data.length,
     crc: crc32c(data),
   })
-  const head = encodeFrameHead({ dataBytes: data.length, records: 1, generation, lsn, previousCrc }, meta.view())
+  const head = encodeJournalFrameHeader(
+    { dataBytes: data.length, records: 1, generation, lsn, previousCrc },
+    meta.view(),
+  )
   const bytes = new Uint8Array(frameBytes(meta.length, data.length))
   bytes.set(head.bytes)
-  bytes.set(meta.view(), FRAME_HEAD_BYTES)
-  bytes.set(data, FRAME_HEAD_BYTES + meta.length)
+  bytes.set(meta.view(), JOURNAL_FRAME_HEADER_BYTES)
+  bytes.set(data, JOURNAL_FRAME_HEADER_BYTES + meta.length)
   return { bytes, crc: head.crc }
 }
 
@@ -51,8 +54,8 @@ function journal(files: readonly (readonly number[])[], firstLsn = 1): Uint8Arra
   let crc = 0
   return files.map((sizes, i) => {
     const file = new Uint8Array(4096)
-    file.set(encodeSlotHead({ generation: GENERATION, sequence: i + 1, capacity: 4096, firstLsn: lsn }))
-    let at = SLOT_HEAD_BYTES
+    file.set(encodeSlotHeader({ generation: GENERATION, sequence: i + 1, capacity: 4096, firstLsn: lsn }))
+    let at = SLOT_HEADER_BYTES
     for (const size of sizes) {
       const written = frame(lsn++, crc, new Uint8Array(size).fill(lsn))
       file.set(written.bytes, at)
@@ -71,14 +74,14 @@ function slotsOf(files: readonly Uint8Array[]): ReadableSlot[] {
       target.set(part)
       return part.length
     }
-    slots.push({ name: `${i}`, head: decodeSlotHead(bytes), file: { read }, bytes: bytes.length })
+    slots.push({ name: `${i}`, head: decodeSlotHeader(bytes), file: { read }, bytes: bytes.length })
   }
   return slots
 }
 
 async function replay(files: readonly Uint8Array[], firstLsn = 1, windowBytes = 300): Promise<number[]> {
-  const frames: ReadFrame[] = []
-  const cursor = { generation: GENERATION, nextLsn: firstLsn, previousCrc: 0, sequence: 0, position: SLOT_HEAD_BYTES }
+  const frames: ReplayedFrame[] = []
+  const cursor = { generation: GENERATION, nextLsn: firstLsn, previousCrc: 0, sequence: 0, position: SLOT_HEADER_BYTES }
   const { nextLsn } = await replayJournal(slotsOf(files), cursor, (each) => frames.push(each), windowBytes)
   assert.equal(nextLsn, firstLsn + frames.length)
   return frames.map((each) => each.lsn)
@@ -94,7 +97,7 @@ test('frames are read in order, across file boundaries', async () => {
 test('any corrupt byte in the last frame discards that frame and nothing else', async () => {
   const [clean] = journal([DATA])
   assert.ok(clean !== undefined)
-  let start = SLOT_HEAD_BYTES
+  let start = SLOT_HEADER_BYTES
   for (const size of DATA.slice(0, 2)) start += frame(1, 0, new Uint8Array(size)).bytes.length
   const end = clean.findLastIndex((byte) => byte !== 0) + 1
   // Two words of the header are unused, but its CRC covers them too.
@@ -108,7 +111,7 @@ test('any corrupt byte in the last frame discards that frame and nothing else', 
 test('a bad frame before a later one is corruption, in the same file and in the next', async () => {
   for (const files of [journal([DATA]), journal([[100], [0, 333]])]) {
     const damaged = files.map((file) => file.slice())
-    damaged[0]![SLOT_HEAD_BYTES + FRAME_HEAD_BYTES + 5]! ^= 1
+    damaged[0]![SLOT_HEADER_BYTES + JOURNAL_FRAME_HEADER_BYTES + 5]! ^= 1
     await assert.rejects(replay(damaged), FormatError)
   }
 })
@@ -128,7 +131,7 @@ test('frames from an earlier use of the file are ignored', async () => {
   const [fresh] = journal([[200]], 9)
   assert.ok(old !== undefined && fresh !== undefined)
   const recycled = old.slice()
-  const used = SLOT_HEAD_BYTES + frame(9, 0, new Uint8Array(200)).bytes.length
+  const used = SLOT_HEADER_BYTES + frame(9, 0, new Uint8Array(200)).bytes.length
   recycled.set(fresh.subarray(0, used))
   assert.deepEqual(await replay([recycled], 9), [9])
 })
@@ -143,7 +146,7 @@ test('frames of another generation are ignored, even with the expected LSN', asy
     { number: GENERATION.number + 1, salt: GENERATION.salt },
   ]) {
     const alien = frame(2, first.crc, new Uint8Array(10), other)
-    file.set(alien.bytes, SLOT_HEAD_BYTES + first.bytes.length)
+    file.set(alien.bytes, SLOT_HEADER_BYTES + first.bytes.length)
     assert.deepEqual(await replay(files), [1])
   }
 })
@@ -153,7 +156,7 @@ test('a frame that does not chain from its predecessor is corruption', async () 
   assert.ok(file !== undefined)
   const first = frame(1, 0, new Uint8Array(100).fill(2))
   const stranger = frame(2, (first.crc ^ 1) >>> 0, new Uint8Array(10))
-  file.set(stranger.bytes, SLOT_HEAD_BYTES + first.bytes.length)
+  file.set(stranger.bytes, SLOT_HEADER_BYTES + first.bytes.length)
   await assert.rejects(replay([file]), FormatError)
 })
 
@@ -173,7 +176,13 @@ test('each file from the cursor on is read once, those before it not at all', as
   slots.splice(3, 1)
   const [first, second] = [frame(1, 0, new Uint8Array(100).fill(2)), files[1]]
   assert.ok(second !== undefined)
-  const cursor = { generation: GENERATION, nextLsn: 2, previousCrc: first.crc, sequence: 2, position: SLOT_HEAD_BYTES }
+  const cursor = {
+    generation: GENERATION,
+    nextLsn: 2,
+    previousCrc: first.crc,
+    sequence: 2,
+    position: SLOT_HEADER_BYTES,
+  }
   await assert.rejects(
     replayJournal(slots, cursor, () => {}, 4096),
     /follows a missing or corrupt frame/,
@@ -182,20 +191,20 @@ test('each file from the cursor on is read once, those before it not at all', as
 })
 
 test('a newer journal version is rejected with an error that names both versions', () => {
-  const head = encodeSlotHead({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
+  const head = encodeSlotHeader({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
   const newer = new Uint8Array(head)
   newer[5] = 9
-  new DataView(newer.buffer).setUint32(SLOT_HEAD_BYTES - 4, crc32c(newer.subarray(0, SLOT_HEAD_BYTES - 4)))
-  assert.throws(() => decodeSlotHead(newer), /version 9 is newer than 2/)
+  new DataView(newer.buffer).setUint32(SLOT_HEADER_BYTES - 4, crc32c(newer.subarray(0, SLOT_HEADER_BYTES - 4)))
+  assert.throws(() => decodeSlotHeader(newer), /version 9 is newer than 2/)
 })
 
 test('a torn slot header is treated as absent', () => {
-  const head = encodeSlotHead({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
-  assert.notEqual(decodeSlotHead(head), undefined)
-  for (let at = 0; at < SLOT_HEAD_BYTES; at++) {
+  const head = encodeSlotHeader({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
+  assert.notEqual(decodeSlotHeader(head), undefined)
+  for (let at = 0; at < SLOT_HEADER_BYTES; at++) {
     const torn = new Uint8Array(head)
     torn[at]! ^= 4
-    assert.equal(decodeSlotHead(torn), undefined, `byte ${at}`)
+    assert.equal(decodeSlotHeader(torn), undefined, `byte ${at}`)
   }
 })
 
@@ -209,16 +218,16 @@ test('epochs and offsets round-trip through a frame', async () => {
     keptBytes: 0,
   } as const
   encodeRecord(meta, record)
-  const head = encodeFrameHead(
+  const head = encodeJournalFrameHeader(
     { dataBytes: 0, records: 1, generation: GENERATION, lsn: 1, previousCrc: 0 },
     meta.view(),
   )
   const [file] = journal([[]])
   assert.ok(file !== undefined)
-  file.set(head.bytes, SLOT_HEAD_BYTES)
-  file.set(meta.view(), SLOT_HEAD_BYTES + FRAME_HEAD_BYTES)
+  file.set(head.bytes, SLOT_HEADER_BYTES)
+  file.set(meta.view(), SLOT_HEADER_BYTES + JOURNAL_FRAME_HEADER_BYTES)
   const seen: unknown[] = []
-  const cursor = { generation: GENERATION, nextLsn: 1, previousCrc: 0, sequence: 1, position: SLOT_HEAD_BYTES }
+  const cursor = { generation: GENERATION, nextLsn: 1, previousCrc: 0, sequence: 1, position: SLOT_HEADER_BYTES }
   await replayJournal(slotsOf([file]), cursor, (each) => seen.push(...each.records), 4096)
   assert.deepEqual(seen, [{ record, place: undefined }])
 })
@@ -228,9 +237,9 @@ test('frames and corruption are detected wherever a read window ends', async () 
   const [damaged] = journal([[100, 100, 100]])
   // The second frame has a plausible head, but only the third proves the damage.
   for (const at of [0, frame(1, 0, new Uint8Array(100)).bytes.length]) {
-    damaged![SLOT_HEAD_BYTES + at + FRAME_HEAD_BYTES + 5]! ^= 1
+    damaged![SLOT_HEADER_BYTES + at + JOURNAL_FRAME_HEADER_BYTES + 5]! ^= 1
   }
-  for (let windowBytes = FRAME_HEAD_BYTES; windowBytes < 600; windowBytes++) {
+  for (let windowBytes = JOURNAL_FRAME_HEADER_BYTES; windowBytes < 600; windowBytes++) {
     assert.deepEqual(await replay(whole, 1, windowBytes), [1, 2, 3, 4, 5, 6])
     await assert.rejects(replay([damaged!], 1, windowBytes), /frame 3 follows/)
   }

@@ -6,39 +6,39 @@ import { ByteReader, FormatError } from '../byte-io.ts'
 import type { JournalCursor } from './checkpoint.ts'
 import { FileWindow, type SizedFile } from '../segments/file-window.ts'
 import {
-  decodeFrameHead,
-  FRAME_HEAD_BYTES,
+  decodeJournalFrameHeader,
+  JOURNAL_FRAME_HEADER_BYTES,
   FRAME_MAGIC,
   frameBytes,
   frameCrc,
-  type FrameHead,
+  type JournalFrameHeader,
   sameGeneration,
-  SLOT_HEAD_BYTES,
-  type SlotHead,
+  SLOT_HEADER_BYTES,
+  type SlotHeader,
 } from './journal-frame.ts'
 import { decodeRecord, type JournalRecord } from './journal-record.ts'
-import type { JournalPlace } from '../cache/piece.ts'
+import type { JournalLocation } from '../cache/piece.ts'
 
 export interface ReadableSlot extends SizedFile {
   readonly name: string
   /** Undefined if the header is unreadable. Files that were never used are not passed in at all. */
-  readonly head: SlotHead | undefined
+  readonly head: SlotHeader | undefined
 }
 
-export interface ReadRecord {
+export interface ReplayedRecord {
   readonly record: JournalRecord
   /** The location of the blob, for `append` and `copy` records. */
-  readonly place: JournalPlace | undefined
+  readonly place: JournalLocation | undefined
 }
 
-export interface ReadFrame {
+export interface ReplayedFrame {
   readonly lsn: number
   readonly crc: number
   readonly sequence: number
   readonly position: number
   /** Where the next frame would be. */
   readonly nextPosition: number
-  readonly records: readonly ReadRecord[]
+  readonly records: readonly ReplayedRecord[]
 }
 
 /** Decodes the frame at `at` and verifies its blobs. Returns undefined if it is not intact. `origin` is the file position of `bytes`. */
@@ -47,12 +47,12 @@ export function readFrameAt(
   at: number,
   sequence: number,
   origin = 0,
-): { readonly head: FrameHead; readonly frame: ReadFrame } | undefined {
-  const head = wholeFrameHead(bytes, at)
+): { readonly head: JournalFrameHeader; readonly frame: ReplayedFrame } | undefined {
+  const head = verifiedFrameHeader(bytes, at)
   if (head === undefined) return undefined
-  const metaAt = at + FRAME_HEAD_BYTES
+  const metaAt = at + JOURNAL_FRAME_HEADER_BYTES
   const input = new ByteReader(bytes.subarray(metaAt, metaAt + head.metaBytes))
-  const records: ReadRecord[] = []
+  const records: ReplayedRecord[] = []
   let position = metaAt + head.metaBytes
   const dataEnd = position + head.dataBytes
   for (let i = 0; i < head.records; i++) {
@@ -75,9 +75,9 @@ export function readFrameAt(
 export async function replayJournal(
   slots: readonly ReadableSlot[],
   cursor: JournalCursor,
-  onFrame: (frame: ReadFrame) => void,
+  onFrame: (frame: ReplayedFrame) => void,
   windowBytes: number,
-): Promise<{ readonly nextLsn: number; readonly last: ReadFrame | undefined }> {
+): Promise<{ readonly nextLsn: number; readonly last: ReplayedFrame | undefined }> {
   const bySequence = new Map<number, ReadableSlot>()
   for (const slot of slots) {
     if (slot.head === undefined) continue
@@ -85,7 +85,7 @@ export async function replayJournal(
     bySequence.set(slot.head.sequence, slot)
   }
   let { sequence, position, nextLsn, previousCrc } = cursor
-  let last: ReadFrame | undefined
+  let last: ReplayedFrame | undefined
   const window = new FileWindow(windowBytes)
   for (;;) {
     const slot = bySequence.get(sequence)
@@ -102,17 +102,17 @@ export async function replayJournal(
     if (slot !== undefined) await checkNothingAfter(window, slot, position, { cursor, nextLsn })
     if (!bySequence.has(sequence + 1)) break
     sequence++
-    position = SLOT_HEAD_BYTES
+    position = SLOT_HEADER_BYTES
   }
   for (const [later, slot] of bySequence) {
     if (later <= sequence) continue
-    await checkNothingAfter(window, slot, SLOT_HEAD_BYTES, { cursor, nextLsn })
+    await checkNothingAfter(window, slot, SLOT_HEADER_BYTES, { cursor, nextLsn })
   }
   for (const slot of slots) {
     if (slot.head !== undefined) continue
     // The header and the first frame share a sector, so a torn write leaves both or neither. An intact frame after a bad header
     // therefore means that the header was damaged after its fsync.
-    await checkNothingAfter(window, slot, SLOT_HEAD_BYTES, { cursor, nextLsn: nextLsn - 1 })
+    await checkNothingAfter(window, slot, SLOT_HEADER_BYTES, { cursor, nextLsn: nextLsn - 1 })
   }
   return { nextLsn, last }
 }
@@ -124,7 +124,7 @@ interface Expected {
 
 /** Reads the frame at `position`, using the length in its header. Returns undefined if there is no header. */
 async function frameBytesAt(window: FileWindow, slot: ReadableSlot, position: number): Promise<Uint8Array | undefined> {
-  const head = decodeFrameHead(await window.at(slot, position, FRAME_HEAD_BYTES), 0)
+  const head = decodeJournalFrameHeader(await window.at(slot, position, JOURNAL_FRAME_HEADER_BYTES), 0)
   return head && (await window.at(slot, position, frameBytes(head.metaBytes, head.dataBytes)))
 }
 
@@ -133,7 +133,7 @@ function nextFrame(
   position: number,
   sequence: number,
   expected: Expected & { readonly previousCrc: number },
-): ReadFrame | undefined {
+): ReplayedFrame | undefined {
   if (bytes === undefined) return undefined
   const found = readFrameAt(bytes, 0, sequence, position)
   if (found === undefined || found.head.lsn !== expected.nextLsn) return undefined
@@ -152,16 +152,16 @@ async function checkNothingAfter(
   expected: Expected,
 ): Promise<void> {
   for (let position = from; ;) {
-    const bytes = await window.at(slot, position, FRAME_HEAD_BYTES)
-    if (bytes.length < FRAME_HEAD_BYTES) return
-    const at = [...magicsIn(bytes)].find((each) => isLater(decodeFrameHead(bytes, each), expected))
+    const bytes = await window.at(slot, position, JOURNAL_FRAME_HEADER_BYTES)
+    if (bytes.length < JOURNAL_FRAME_HEADER_BYTES) return
+    const at = [...magicsIn(bytes)].find((each) => isLater(decodeJournalFrameHeader(bytes, each), expected))
     if (at === undefined) {
       // Overlap the windows, because a header may straddle their boundary.
-      position += bytes.length - FRAME_HEAD_BYTES + 1
+      position += bytes.length - JOURNAL_FRAME_HEADER_BYTES + 1
       continue
     }
     const frame = await frameBytesAt(window, slot, position + at)
-    const head = frame && wholeFrameHead(frame, 0)
+    const head = frame && verifiedFrameHeader(frame, 0)
     if (head !== undefined) {
       throw new FormatError(
         `journal file ${slot.name} is damaged: frame ${head.lsn} follows a missing or corrupt frame`,
@@ -171,13 +171,13 @@ async function checkNothingAfter(
   }
 }
 
-function isLater(head: FrameHead | undefined, { cursor, nextLsn }: Expected): boolean {
+function isLater(head: JournalFrameHeader | undefined, { cursor, nextLsn }: Expected): boolean {
   if (head === undefined || head.lsn <= nextLsn) return false
   return sameGeneration(head.generation, cursor.generation)
 }
 
 /** Yields all intact frames in a file, including those that replay can't reach. */
-export function* framesIn(bytes: Uint8Array): Generator<ReadFrame> {
+export function* framesIn(bytes: Uint8Array): Generator<ReplayedFrame> {
   for (const at of magicsIn(bytes)) {
     const found = readFrameAt(bytes, at, 0)
     if (found !== undefined) yield found.frame
@@ -192,8 +192,8 @@ function* magicsIn(bytes: Uint8Array): Generator<number> {
 }
 
 /** Returns the header at `at` if it and the meta section pass their CRC. */
-function wholeFrameHead(bytes: Uint8Array, at: number): FrameHead | undefined {
-  const head = decodeFrameHead(bytes, at)
+function verifiedFrameHeader(bytes: Uint8Array, at: number): JournalFrameHeader | undefined {
+  const head = decodeJournalFrameHeader(bytes, at)
   if (head === undefined) return undefined
   if (at + frameBytes(head.metaBytes, head.dataBytes) > bytes.length) return undefined
   return frameCrc(bytes, at, head) === head.crc ? head : undefined

@@ -63,7 +63,7 @@ export interface EpochStartRecord {
 }
 
 /** `append`: whole batches at the log end. `copy`: the same bytes again, so that an older journal file can be recycled. */
-export interface BytesRecord {
+export interface BlobRecord {
   readonly type: 'append' | 'copy'
   readonly incarnation: number
   readonly base: Offset
@@ -115,7 +115,7 @@ export interface InstallRecord {
 }
 
 /** `log-start`: data below the offset is deleted. `release`: it is deleted only locally, and stays readable from tiered storage. */
-export interface StartRecord {
+export interface StartOffsetRecord {
   readonly type: 'log-start' | 'release'
   readonly incarnation: number
   readonly offset: Offset
@@ -142,12 +142,12 @@ export type JournalRecord =
   | TombstoneRecord
   | HardStateRecord
   | EpochStartRecord
-  | BytesRecord
+  | BlobRecord
   | ExtentRecord
   | TruncateRecord
   | InstallRecord
   | ReplaceRecord
-  | StartRecord
+  | StartOffsetRecord
 
 const TYPES: { readonly [K in JournalRecord['type']]: number } = {
   create: 10,
@@ -186,7 +186,7 @@ function typeOf(record: JournalRecord): number {
 }
 
 /** Encodes an append or copy. It is separate from `encodeRecord` so that this hot path stays monomorphic. */
-export function encodeBytes(out: ByteWriter, record: BytesRecord): void {
+export function encodeBlobRecord(out: ByteWriter, record: BlobRecord): void {
   out.u8(record.type === 'append' ? TYPES.append : TYPES.copy)
   out.i64(record.incarnation)
   out.i64(record.base)
@@ -197,7 +197,7 @@ export function encodeBytes(out: ByteWriter, record: BytesRecord): void {
 }
 
 export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
-  if (record.type === 'append' || record.type === 'copy') return encodeBytes(out, record)
+  if (record.type === 'append' || record.type === 'copy') return encodeBlobRecord(out, record)
   const type = typeOf(record)
   out.u8(type)
   out.i64(record.incarnation)
@@ -331,7 +331,7 @@ function decodeInstall(input: ByteReader, type: number, incarnation: number): In
   }
 }
 
-function decodeBytes(input: ByteReader, type: BytesRecord['type'], incarnation: number): BytesRecord {
+function decodeBytes(input: ByteReader, type: BlobRecord['type'], incarnation: number): BlobRecord {
   return {
     type,
     incarnation,

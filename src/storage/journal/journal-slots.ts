@@ -6,19 +6,19 @@
 
 import { assert } from '../../base/assert.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
-import { openTruncated, unlinkIfThere } from '../files.ts'
-import { SLOT_HEAD_BYTES } from './journal-frame.ts'
+import { openTruncated, unlinkIfExists } from '../files.ts'
+import { SLOT_HEADER_BYTES } from './journal-frame.ts'
 
 const FILL_BYTES = 1024 * 1024
 const SUFFIX = '.journal'
 
-export interface Slot {
+export interface JournalSlot {
   readonly name: string
   readonly file: DiskFile
   readonly capacity: number
 }
 
-export interface LiveSlot extends Slot {
+export interface LiveSlot extends JournalSlot {
   readonly sequence: number
 }
 
@@ -35,7 +35,7 @@ export class JournalSlots {
   #active: ActiveSlot | undefined
   /** The live slots other than the active one, oldest first. */
   #live: LiveSlot[] = []
-  #spare: Slot[] = []
+  #spare: JournalSlot[] = []
   #nextName = 1
   #nextSequence = 1
   #filledBytes = 0
@@ -57,7 +57,7 @@ export class JournalSlots {
   }
 
   /** Takes over the files found at startup. */
-  adopt(live: readonly LiveSlot[], spare: readonly Slot[], nextSequence: number): void {
+  adopt(live: readonly LiveSlot[], spare: readonly JournalSlot[], nextSequence: number): void {
     this.#live = live.toSorted((a, b) => a.sequence - b.sequence)
     this.#spare = [...spare]
     this.#nextSequence = nextSequence
@@ -113,15 +113,15 @@ export class JournalSlots {
       return control || this.#spare.length >= 1
     }
     if (!control && this.#spare.length < 2) return false
-    return this.#spare.some((slot) => SLOT_HEAD_BYTES + bytes <= slot.capacity)
+    return this.#spare.some((slot) => SLOT_HEADER_BYTES + bytes <= slot.capacity)
   }
 
   /** How many bytes of data the existing files can take without touching the reserve. */
-  get dataRoom(): number {
+  get freeDataBytes(): number {
     if (this.#spare.length === 0) return 0
     const active = this.#active
     let room = active === undefined ? 0 : active.capacity - active.position
-    const byRoom = this.#spare.map((slot) => slot.capacity - SLOT_HEAD_BYTES).toSorted((a, b) => a - b)
+    const byRoom = this.#spare.map((slot) => slot.capacity - SLOT_HEADER_BYTES).toSorted((a, b) => a - b)
     for (const bytes of byRoom.slice(0, -1)) room += bytes
     return room
   }
@@ -132,12 +132,12 @@ export class JournalSlots {
     if (active !== undefined && active.position + bytes <= active.capacity) {
       return { slot: active, begun: false }
     }
-    const i = this.#spare.findIndex((slot) => SLOT_HEAD_BYTES + bytes <= slot.capacity)
+    const i = this.#spare.findIndex((slot) => SLOT_HEADER_BYTES + bytes <= slot.capacity)
     const [spare] = this.#spare.splice(i, i < 0 ? 0 : 1)
     assert(spare !== undefined, () => `a slot for a frame of ${bytes} bytes`)
     if (active !== undefined) this.#live.push(active)
     this.#filledBytes += active?.capacity ?? 0
-    const begun = { ...spare, sequence: this.#nextSequence++, position: SLOT_HEAD_BYTES }
+    const begun = { ...spare, sequence: this.#nextSequence++, position: SLOT_HEADER_BYTES }
     this.#active = begun
     return { slot: begun, begun: true }
   }
@@ -149,7 +149,7 @@ export class JournalSlots {
   async release(needed: (sequence: number) => boolean): Promise<void> {
     const freed = this.#live.filter((slot) => !needed(slot.sequence))
     this.#live = this.#live.filter((slot) => needed(slot.sequence))
-    const odd: Slot[] = []
+    const odd: JournalSlot[] = []
     for (const slot of freed) {
       const usual = this.#spare.filter((spare) => spare.capacity >= this.#fileBytes).length
       const surplus = slot.capacity !== this.#fileBytes || this.bytes + slot.capacity > this.#bytesMax
@@ -161,7 +161,7 @@ export class JournalSlots {
 
   /** Adds a zero-filled spare slot that takes frames of at least `bytes`. Fails with ENOSPC. */
   grow(bytes = 0): Promise<void> {
-    const capacity = Math.max(this.#fileBytes, Math.ceil((SLOT_HEAD_BYTES + bytes) / 4096) * 4096)
+    const capacity = Math.max(this.#fileBytes, Math.ceil((SLOT_HEADER_BYTES + bytes) / 4096) * 4096)
     this.#growing ??= this.addSpare(capacity).finally(() => (this.#growing = undefined))
     return this.#growing
   }
@@ -180,7 +180,7 @@ export class JournalSlots {
       await this.#disk.syncDirectory(this.#directory)
     } catch (error) {
       await file.close()
-      await unlinkIfThere(this.#disk, path)
+      await unlinkIfExists(this.#disk, path)
       throw error
     }
     this.#spare.push({ name, file, capacity })
@@ -200,8 +200,8 @@ export class JournalSlots {
   }
 
   /** Closes and removes the file. */
-  async discard(slot: Slot): Promise<void> {
+  async discard(slot: JournalSlot): Promise<void> {
     await slot.file.close()
-    await unlinkIfThere(this.#disk, `${this.#directory}/${slot.name}`)
+    await unlinkIfExists(this.#disk, `${this.#directory}/${slot.name}`)
   }
 }

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DiskError } from '../../env/disk.ts'
 import { readCheckpoint } from './checkpoint.ts'
-import { decodeSlotHead } from './journal-frame.ts'
+import { decodeSlotHeader } from './journal-frame.ts'
 import { readWholeFile } from '../files.ts'
 import { dumpJournalFile } from '../dump.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import type { Store, StoredLog } from '../store.ts'
-import { append, create, type DiskCall, found, position, World } from '../testing/world.ts'
+import { append, create, type DiskCall, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 /** Small tails stay in the journal until their file is to be recycled. */
 const QUIET: Partial<OpenStoreOptions> = {
@@ -23,7 +23,12 @@ const QUIET: Partial<OpenStoreOptions> = {
 }
 
 /** Fills the journal with hard state records, which no tail references, until `done` returns true. */
-async function vote(world: World, store: Store, log: StoredLog, done: () => Promise<boolean> | boolean): Promise<void> {
+async function vote(
+  world: StoreTestMachine,
+  store: Store,
+  log: StoredLog,
+  done: () => Promise<boolean> | boolean,
+): Promise<void> {
   for (let votes = 0; !(await done()); votes++) {
     assert.ok(votes < 5000, 'it never comes to that')
     log.saveHardState({ term: log.hardState.term + 1, votedFor: undefined, suspect: false })
@@ -31,7 +36,7 @@ async function vote(world: World, store: Store, log: StoredLog, done: () => Prom
   }
 }
 
-async function journalLines(world: World): Promise<string[]> {
+async function journalLines(world: StoreTestMachine): Promise<string[]> {
   const { disk } = world.env
   const lines: string[] = []
   for (const { name } of await world.do(disk.list('/data/journal'))) {
@@ -44,11 +49,11 @@ async function journalLines(world: World): Promise<string[]> {
 const isCheckpointBegun = ({ operation, path }: DiskCall): boolean =>
   operation === 'open' && path.endsWith('checkpoint.tmp')
 
-const renames = (world: World): number =>
+const renames = (world: StoreTestMachine): number =>
   world.disk.calls.filter(({ operation, ended }) => operation === 'rename' && ended).length
 
 test('a short tail is copied out of the older files, and only out of those', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(QUIET)
   const [quiet, busy] = [create(store, 'quiet'), create(store, 'busy')]
   const first = append(quiet)
@@ -64,12 +69,12 @@ test('a short tail is copied out of the older files, and only out of those', asy
   const copied = (await copies()).map((line) => /offsets \S+/.exec(line)?.[0])
   assert.deepEqual(copied, ['offsets 0..1'])
   world.host.powerCut('lose')
-  const again = found(await world.open(QUIET), 'quiet')
+  const again = existingLog(await world.open(QUIET), 'quiet')
   assert.deepEqual(await world.read(again), Buffer.concat([first, second]))
 })
 
 test('the journal stays within its limit even if quiet logs have tails in every file', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(QUIET)
   const busy = create(store, 'busy')
   const sent: Uint8Array[] = []
@@ -82,12 +87,12 @@ test('the journal stays within its limit even if quiet logs have tails in every 
   world.host.powerCut('lose')
   const again = await world.open(QUIET)
   for (const [i, bytes] of sent.entries()) {
-    assert.deepEqual(await world.read(found(again, `quiet-${i}`)), Buffer.from(bytes))
+    assert.deepEqual(await world.read(existingLog(again, `quiet-${i}`)), Buffer.from(bytes))
   }
 })
 
 test('a checkpoint replaces the previous one only once the frames that it covers are durable', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(QUIET)
   const [log, busy] = [create(store), create(store, 'busy')]
   append(log)
@@ -117,7 +122,7 @@ test('a checkpoint replaces the previous one only once the frames that it covers
 })
 
 test('a file started during a checkpoint write is not recycled by that checkpoint', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   // Two files: one is written, the other is the reserve, which votes may use.
   const options = { ...QUIET, journalBytesMax: 16 * 1024 }
   const store = await world.open(options)
@@ -144,13 +149,13 @@ test('a file started during a checkpoint write is not recycled by that checkpoin
   }
   const { durableHardState } = log
   world.host.kill()
-  const again = found(await world.open(options))
+  const again = existingLog(await world.open(options))
   assert.ok(again.hardState.term >= durableHardState.term)
   assert.deepEqual(again.end, position(1, 0))
 })
 
 test('the journal frees space during a slow segment write of another log', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, directBytesMin: 2048 })
   const [slow, busy] = [create(store, 'slow'), create(store, 'busy')]
   await world.do(store.flush())
@@ -171,7 +176,7 @@ test('the journal frees space during a slow segment write of another log', async
 })
 
 test('a copy that does not fit in the rest of the reserve gets another file', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({
     ...QUIET,
     journalFileBytes: 16_384,
@@ -203,7 +208,7 @@ test('the journal keeps going when its only file is full and the size limit allo
 })
 
 async function goesOn(large: number, before: number, files: number): Promise<void> {
-  const world = new World()
+  const world = new StoreTestMachine()
   const options = { ...QUIET, journalBytesMax: files * 4096, directBytesMin: 1 << 20 }
   const store = await world.open(options)
   const log = create(store)
@@ -223,7 +228,7 @@ async function goesOn(large: number, before: number, files: number): Promise<voi
 }
 
 test('startup replays at most two files, and a journal that no tail references stays small', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
   const busy = create(store, 'busy')
   const before = renames(world)
@@ -234,7 +239,7 @@ test('startup replays at most two files, and a journal that no tail references s
     const { disk } = world.env
     const checkpoint = await world.do(readCheckpoint(disk, '/data'))
     for (const { name } of await world.do(disk.list('/data/journal'))) {
-      const head = decodeSlotHead(await world.do(readWholeFile(disk, `/data/journal/${name}`)))
+      const head = decodeSlotHeader(await world.do(readWholeFile(disk, `/data/journal/${name}`)))
       newest = Math.max(newest, head?.sequence ?? 0)
     }
     assert.ok(newest - Math.max(1, checkpoint?.cursor.sequence ?? 0) <= 1, `file ${newest}`)
@@ -244,7 +249,7 @@ test('startup replays at most two files, and a journal that no tail references s
 })
 
 test('the journal grows while a checkpoint hangs, and a clean stop writes one of its own after that', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
   const busy = create(store, 'busy')
   world.disk.holds = isCheckpointBegun
@@ -259,7 +264,7 @@ test('the journal grows while a checkpoint hangs, and a clean stop writes one of
 })
 
 test('an optional checkpoint does not cost a journal file on a full disk', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(QUIET)
   let refused = 0
   world.disk.holds = (call) => {
@@ -274,7 +279,7 @@ test('an optional checkpoint does not cost a journal file on a full disk', async
 })
 
 test('a long tail is written back if its file is being recycled, but not if it is in newer files', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, journalBytesMax: 64 * 1024, copyForwardBytesMax: 0 })
   const busy = create(store, 'busy')
   const isWritten = (i: number): boolean =>
@@ -291,7 +296,7 @@ test('a long tail is written back if its file is being recycled, but not if it i
 })
 
 test('appends go on while old files wait for their writebacks, until the journal is at its bound', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const journalBytesMax = 16 * 4096
   const store = await world.open({ ...QUIET, journalBytesMax, copyForwardBytesMax: 0 })
   const log = create(store)
@@ -310,7 +315,7 @@ test('appends go on while old files wait for their writebacks, until the journal
   world.disk.release()
   await world.do(store.flush())
   world.host.powerCut('lose')
-  assert.deepEqual(await world.read(found(await world.open(QUIET))), Buffer.concat(sent))
+  assert.deepEqual(await world.read(existingLog(await world.open(QUIET))), Buffer.concat(sent))
 })
 
 test('tails that use too much memory are written back in parallel, and more at once if they are short', async () => {
@@ -320,7 +325,7 @@ test('tails that use too much memory are written back in parallel, and more at o
     [{ dirtyBytesMax: 4096, writebackBytes: 100 }, 2],
     [{ dirtyBytesMax: 1 << 20, writebackBytes: 100 }, 1],
   ] as const) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const journal = { journalFileBytes: 1 << 16, journalFirstFileBytes: 1 << 16, groupBytesMax: 1 << 16 }
     const store = await world.open({ ...QUIET, ...journal, journalBytesMax: 1 << 20, ...sizes })
     world.disk.holds = ({ path }) => path.endsWith('.log')

@@ -7,14 +7,14 @@ import type { Host } from '../../env/env.ts'
 import { ByteWriter } from '../byte-io.ts'
 import type { JournalCursor } from './checkpoint.ts'
 import {
-  encodeFrameHead,
-  encodeSlotHead,
-  FRAME_HEAD_BYTES,
+  encodeJournalFrameHeader,
+  encodeSlotHeader,
+  JOURNAL_FRAME_HEADER_BYTES,
   frameBytes,
-  type Generation,
-  SLOT_HEAD_BYTES,
+  type JournalGeneration,
+  SLOT_HEADER_BYTES,
 } from './journal-frame.ts'
-import { encodeBytes, encodeRecord, type BytesRecord, type JournalRecord } from './journal-record.ts'
+import { encodeBlobRecord, encodeRecord, type BlobRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { Piece } from '../cache/piece.ts'
 import type { JournalMetrics } from '../storage-metrics.ts'
@@ -60,9 +60,9 @@ export class Frame {
   }
 
   /** Adds a piece with its `data` and `crc`. The piece gets its journal location when the frame is written. */
-  addPiece(type: BytesRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
+  addPiece(type: BlobRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
     const { base, end, maxTimestampMs, bytes } = piece
-    encodeBytes(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
+    encodeBlobRecord(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
     this.records++
     piece.blobBytes = bytes
     piece.blobCrc = crc
@@ -74,7 +74,7 @@ export class Frame {
 export class JournalWriter {
   readonly #slots: JournalSlots
   readonly #host: Host
-  readonly #generation: Generation
+  readonly #generation: JournalGeneration
   #nextLsn: number
   #previousCrc = 0
   #durableLsn: number
@@ -89,7 +89,7 @@ export class JournalWriter {
   constructor(
     slots: JournalSlots,
     host: Host,
-    start: { readonly generation: Generation; readonly nextLsn: number },
+    start: { readonly generation: JournalGeneration; readonly nextLsn: number },
     metrics?: JournalMetrics,
   ) {
     this.#metrics = metrics
@@ -122,7 +122,7 @@ export class JournalWriter {
       nextLsn: this.#nextLsn,
       previousCrc: this.#previousCrc,
       sequence: active?.sequence ?? this.#startSequence,
-      position: active?.position ?? SLOT_HEAD_BYTES,
+      position: active?.position ?? SLOT_HEADER_BYTES,
     }
   }
 
@@ -140,7 +140,7 @@ export class JournalWriter {
     this.#metrics?.began(bytes)
     const { slot, begun } = this.#slots.place(bytes)
     const lsn = this.#nextLsn++
-    const head = encodeFrameHead(
+    const head = encodeJournalFrameHeader(
       {
         dataBytes: frame.dataBytes,
         records: frame.records,
@@ -152,10 +152,10 @@ export class JournalWriter {
     )
     this.#previousCrc = head.crc
     const at = slot.position
-    this.#place(frame, slot.sequence, at + FRAME_HEAD_BYTES + meta.length)
+    this.#place(frame, slot.sequence, at + JOURNAL_FRAME_HEADER_BYTES + meta.length)
     slot.position += bytes
     const slotHead = begun
-      ? encodeSlotHead({
+      ? encodeSlotHeader({
           generation: this.#generation,
           sequence: slot.sequence,
           capacity: slot.capacity,
@@ -199,8 +199,8 @@ export class JournalWriter {
     frame: Frame,
     { slotHead, head, meta }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },
   ): Uint8Array[] {
-    const padding = frame.bytes - FRAME_HEAD_BYTES - meta.length - frame.dataBytes
-    let small = SLOT_HEAD_BYTES + head.length + meta.length + padding
+    const padding = frame.bytes - JOURNAL_FRAME_HEADER_BYTES - meta.length - frame.dataBytes
+    let small = SLOT_HEADER_BYTES + head.length + meta.length + padding
     for (const { data } of frame.blobs) if (data.length <= COPY_BYTES_MAX) small += data.length
     if (this.#staging.length < small) this.#staging = new Uint8Array(2 * small)
     const staging = this.#staging

@@ -9,13 +9,13 @@
 // - A truncation is applied to files only after its record is durable, and no extent is written before that either.
 
 import { assert } from '../../base/assert.ts'
-import { asLocalStart, asOffset, type LocalStart, type LogId, type Offset } from '../../base/brand.ts'
+import { asLocalLogStartOffset, asOffset, type LocalLogStartOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { EpochTable, epochStartOf } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type {
-  BytesRecord,
+  BlobRecord,
   CreateRecord,
   ExtentRecord,
   InstallRecord,
@@ -86,8 +86,8 @@ export class LogState {
   }
 
   /** The first readable offset on this disk. */
-  get localStart(): LocalStart {
-    return asLocalStart(Math.max(this.#firstOffset, this.logStart, this.released))
+  get localStart(): LocalLogStartOffset {
+    return asLocalLogStartOffset(Math.max(this.#firstOffset, this.logStart, this.released))
   }
 
   /** True if the local start offset can be derived only from `released`. */
@@ -176,7 +176,7 @@ export class LogState {
   }
 
   /** An append must start at the log end. In an empty, installed log, its first batch may instead straddle the log start offset. */
-  #mayBeginAt({ base, end }: Pick<BytesRecord, 'base' | 'end'>): boolean {
+  #mayBeginAt({ base, end }: Pick<BlobRecord, 'base' | 'end'>): boolean {
     if (base === this.endOffset) return true
     const isEmpty = this.segments.length === 0 && this.tail.length === 0
     return isEmpty && this.endOffset === this.logStart && base < this.logStart && end > this.logStart

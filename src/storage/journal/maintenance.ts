@@ -6,20 +6,20 @@ import { encodeCheckpoint, writeCheckpoint } from './checkpoint.ts'
 import type { LogCommit } from './commit-group.ts'
 import type { Committer } from './committer.ts'
 import { isDiskError } from '../files.ts'
-import { SLOT_HEAD_BYTES } from './journal-frame.ts'
+import { SLOT_HEADER_BYTES } from './journal-frame.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import type { Log } from '../log/log.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import type { NodeState } from './node-state.ts'
 import type { StoreOptions } from '../options.ts'
-import type { SegmentRolls } from '../segments/segment-rolls.ts'
-import type { Space } from '../directory/space.ts'
-import type { Writebacks } from '../cache/writebacks.ts'
+import type { SegmentRollScheduler } from '../segments/segment-rolls.ts'
+import type { DiskSpaceManager } from '../directory/space.ts'
+import type { WritebackScheduler } from '../cache/writebacks.ts'
 
-export class Maintenance {
-  readonly #deps: MaintenanceDeps
-  #room: Promise<void> | undefined
+export class JournalMaintenance {
+  readonly #deps: JournalMaintenanceDeps
+  #freeingSpace: Promise<void> | undefined
   #checkpointing: Promise<boolean> | undefined
   #retryTimer: Timer | undefined
   /** Set while a file is being added during the recycling of others. */
@@ -32,7 +32,7 @@ export class Maintenance {
   #stopped = false
   #closed = false
 
-  constructor(deps: MaintenanceDeps) {
+  constructor(deps: JournalMaintenanceDeps) {
     this.#deps = deps
   }
 
@@ -40,35 +40,35 @@ export class Maintenance {
   committed(commits: readonly LogCommit[]): void {
     const { space, slots, rolls, writebacks } = this.#deps
     for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
-    if (slots.spares < 2) this.ensureRoom(0)
+    if (slots.spares < 2) this.ensureSpace(0)
     if (this.#isCheckpointDue()) this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
     space.refresh()
     writebacks.committed(commits)
   }
 
   /** Frees journal space for a frame of at least `bytes`. Runs one attempt at a time, and retries after a delay. */
-  ensureRoom(bytes: number): void {
+  ensureSpace(bytes: number): void {
     this.#wantedBytes = Math.max(this.#wantedBytes, bytes)
-    if (bytes > 0 && this.#room !== undefined) this.#growReserve(bytes)
+    if (bytes > 0 && this.#freeingSpace !== undefined) this.#growReserve(bytes)
     if (this.#isRecycling) this.#growMeanwhile()
-    if (this.#room !== undefined || this.#retryTimer !== undefined || this.#closed) return
-    this.#room = this.#makeRoom()
+    if (this.#freeingSpace !== undefined || this.#retryTimer !== undefined || this.#closed) return
+    this.#freeingSpace = this.#freeSpace()
       .catch(this.#deps.onError)
       .finally(() => {
-        this.#room = undefined
-        if (!this.#lacksRoom()) this.#wantedBytes = 0
-        if (this.#wantsRoom()) this.#retryLater()
-        this.#deps.committer().roomChanged()
+        this.#freeingSpace = undefined
+        if (!this.#isOutOfSpace()) this.#wantedBytes = 0
+        if (this.#isLowOnSpace()) this.#retryLater()
+        this.#deps.committer().retryStalled()
       })
   }
 
-  /** Runs `ensureRoom` and waits for it. Returns true if data fits again. */
-  async tryRoom(): Promise<boolean> {
+  /** Runs `ensureSpace` and waits for it. Returns true if data fits again. */
+  async tryFreeSpace(): Promise<boolean> {
     this.#retryTimer?.cancel()
     this.#retryTimer = undefined
-    this.ensureRoom(0)
-    await this.#room
-    return !this.#lacksRoom()
+    this.ensureSpace(0)
+    await this.#freeingSpace
+    return !this.#isOutOfSpace()
   }
 
   /** Returns true once the current state or a later one is checkpointed, or false if the disk is full. */
@@ -80,7 +80,7 @@ export class Maintenance {
   /** A checkpoint is due after each filled file, because startup replays everything since the last one. Freeing space goes first. */
   #isCheckpointDue(): boolean {
     const { slots, options } = this.#deps
-    if (this.#stopped || this.#room !== undefined || this.#checkpointing !== undefined) return false
+    if (this.#stopped || this.#freeingSpace !== undefined || this.#checkpointing !== undefined) return false
     return slots.filledBytes - this.#checkpointedBytes >= options.journalFileBytes
   }
 
@@ -111,7 +111,7 @@ export class Maintenance {
   async close(): Promise<void> {
     this.#closed = true
     this.#retryTimer?.cancel()
-    await this.#room
+    await this.#freeingSpace
     await this.#adding
     await this.#checkpointing
   }
@@ -125,7 +125,7 @@ export class Maintenance {
     if (slots.fits(bytes, true) || this.#adding !== undefined) return
     this.#adding = this.#grow()
       .then((grown) => {
-        if (grown) committer().roomChanged()
+        if (grown) committer().retryStalled()
         else this.#retryReserveLater(bytes)
       })
       .catch(onError)
@@ -136,9 +136,9 @@ export class Maintenance {
   #growMeanwhile(): void {
     const { slots, options, space, committer, onError } = this.#deps
     if (this.#adding !== undefined || this.#closed || space.full) return
-    if (!this.#mayGrow() || slots.dataRoom >= options.journalFileBytes / 2) return
+    if (!this.#mayGrow() || slots.freeDataBytes >= options.journalFileBytes / 2) return
     this.#adding = this.#grow()
-      .then(() => committer().roomChanged())
+      .then(() => committer().retryStalled())
       .catch(onError)
       .finally(() => (this.#adding = undefined))
   }
@@ -147,41 +147,41 @@ export class Maintenance {
     const { timers, options, committer } = this.#deps
     timers.after(options.probeMs, () => {
       this.#growReserve(bytes)
-      committer().roomChanged()
+      committer().retryStalled()
     })
   }
 
   /** Whether there is no space for data, or for the frame that last failed to fit. */
-  #lacksRoom(): boolean {
+  #isOutOfSpace(): boolean {
     const { slots } = this.#deps
     return slots.spares === 0 || !slots.fits(this.#wantedBytes, false)
   }
 
   /** Whether the journal is out of space, or soon will be. */
-  #wantsRoom(): boolean {
-    return this.#deps.slots.spares < 2 || this.#lacksRoom()
+  #isLowOnSpace(): boolean {
+    return this.#deps.slots.spares < 2 || this.#isOutOfSpace()
   }
 
   #retryLater(): void {
     if (this.#retryTimer !== undefined || this.#closed) return
     this.#retryTimer = this.#deps.timers.after(this.#deps.options.probeMs, () => {
       this.#retryTimer = undefined
-      this.ensureRoom(0)
+      this.ensureSpace(0)
     })
   }
 
-  async #makeRoom(): Promise<void> {
+  async #freeSpace(): Promise<void> {
     const { slots, options } = this.#deps
-    if (!this.#wantsRoom()) return
+    if (!this.#isLowOnSpace()) return
     const eager = slots.bytes + options.journalFileBytes <= options.journalBytesMax / 2
-    if (eager && this.#mayGrow() && (await this.#grow()) && !this.#wantsRoom()) return
+    if (eager && this.#mayGrow() && (await this.#grow()) && !this.#isLowOnSpace()) return
     this.#isRecycling = true
     await this.#recycle().finally(() => (this.#isRecycling = false))
     // Exceed the size limit only for the reserve, for a frame larger than any file, or if the active file is the only one, since it
     // can't be recycled until the next is started. The excess is deleted when it is recycled.
-    const oversize = (): boolean => this.#wantedBytes + SLOT_HEAD_BYTES > options.journalFileBytes
-    const must = (): boolean => this.#lacksRoom() && (slots.spares === 0 || oversize() || slots.live.length === 1)
-    while (((this.#wantsRoom() && this.#mayGrow()) || must()) && !this.#closed) {
+    const oversize = (): boolean => this.#wantedBytes + SLOT_HEADER_BYTES > options.journalFileBytes
+    const must = (): boolean => this.#isOutOfSpace() && (slots.spares === 0 || oversize() || slots.live.length === 1)
+    while (((this.#isLowOnSpace() && this.#mayGrow()) || must()) && !this.#closed) {
       if (!(await this.#grow())) return
     }
   }
@@ -254,13 +254,13 @@ export class Maintenance {
         return false
       }
       await slots.release((sequence) => sequence >= cursor.sequence || needed.has(sequence))
-      this.#deps.committer().roomChanged()
+      this.#deps.committer().retryStalled()
       return true
     }
   }
 }
 
-export interface MaintenanceDeps {
+export interface JournalMaintenanceDeps {
   readonly disk: Disk
   readonly clock: Clock
   readonly timers: Timers
@@ -269,9 +269,9 @@ export interface MaintenanceDeps {
   readonly slots: JournalSlots
   readonly state: NodeState
   readonly files: LogFiles
-  readonly writebacks: Writebacks
-  readonly space: Space
-  readonly rolls: SegmentRolls
+  readonly writebacks: WritebackScheduler
+  readonly space: DiskSpaceManager
+  readonly rolls: SegmentRollScheduler
   /** A function, because the committer is created later. */
   readonly committer: () => Committer
   readonly logs: () => Iterable<Log>

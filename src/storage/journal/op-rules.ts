@@ -10,7 +10,7 @@ import { epochsBytes, votersBytes } from './raft-fields.ts'
 const NAME_BYTES_MAX = 1024
 
 /** The operations that change segment files once durable. They must wait while other work on the log's files is in progress. */
-export const FILES_FOLLOW: { readonly [K in QueuedOp['kind']]: boolean } = {
+export const OP_CHANGES_FILES: { readonly [K in QueuedOp['kind']]: boolean } = {
   create: false,
   append: false,
   'epoch-start': false,
@@ -24,7 +24,7 @@ export const FILES_FOLLOW: { readonly [K in QueuedOp['kind']]: boolean } = {
 }
 
 /** Whether the segments that a replacement was built from are unchanged. */
-export function isAsItWas(log: Log, op: ReplaceOp): boolean {
+export function areReplacedSegmentsUnchanged(log: Log, op: ReplaceOp): boolean {
   const from = log.state.segments.findIndex((one) => one.baseOffset === op.replaced[0]?.baseOffset)
   return op.replaced.every((was, i) => {
     const is = log.state.segments[from + i]
@@ -38,7 +38,7 @@ export function isAsItWas(log: Log, op: ReplaceOp): boolean {
 }
 
 /** The record and data bytes of the log's whole queue, which must share one frame with the truncation at its front. */
-export function compoundBytes(log: Log): [number, number] {
+export function truncationFrameBytes(log: Log): [number, number] {
   let meta = 0
   let data = 0
   for (const op of log.queue) {

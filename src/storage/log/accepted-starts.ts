@@ -1,13 +1,13 @@
 // A log's accepted start offsets. The log start offset is what readers see, and is eventually the same on every replica. The local
 // start offset is where the data begins on this disk, and differs between replicas. Invariant: log start ≤ local start ≤ log end.
 
-import { asLocalStart, type LocalStart, type Offset } from '../../base/brand.ts'
+import { asLocalLogStartOffset, type LocalLogStartOffset, type Offset } from '../../base/brand.ts'
 
-export class AcceptedStarts {
+export class LogStartOffsets {
   #logStart: Offset
-  #localStart: LocalStart
+  #localStart: LocalLogStartOffset
 
-  constructor({ logStart, localStart }: { logStart: Offset; localStart: LocalStart }) {
+  constructor({ logStart, localStart }: { logStart: Offset; localStart: LocalLogStartOffset }) {
     this.#logStart = logStart
     this.#localStart = localStart
   }
@@ -16,24 +16,24 @@ export class AcceptedStarts {
     return this.#logStart
   }
 
-  get localStart(): LocalStart {
+  get localStart(): LocalLogStartOffset {
     return this.#localStart
   }
 
   /** Advances the log start offset, and the local start with it, even if that falls inside a segment. */
   advance(logStart: Offset): void {
     this.#logStart = logStart
-    if (logStart > this.#localStart) this.#localStart = asLocalStart(logStart)
+    if (logStart > this.#localStart) this.#localStart = asLocalLogStartOffset(logStart)
   }
 
   /** Advances the local start offset. Data below it stays readable from tiered storage. */
   release(to: Offset): void {
-    if (to > this.#localStart) this.#localStart = asLocalStart(to)
+    if (to > this.#localStart) this.#localStart = asLocalLogStartOffset(to)
   }
 
   /** Resets both offsets for an install, after which the log is empty and ends at `begin`. */
-  beginAnew(logStart: Offset, begin: Offset): void {
+  reset(logStart: Offset, begin: Offset): void {
     this.#logStart = logStart
-    this.#localStart = asLocalStart(begin)
+    this.#localStart = asLocalLogStartOffset(begin)
   }
 }

@@ -6,10 +6,10 @@ import { queryObjects } from 'node:v8'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { Log } from './log.ts'
 import { SegmentIndex } from '../indexes/segment-index.ts'
-import { append, create, found, World } from '../testing/world.ts'
+import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('the memory of a dropped log is freed', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   for (let i = 0; i < 20; i++) {
     append(create(store, `log-${i}`))
@@ -28,7 +28,7 @@ test('the memory of a dropped log is freed', async () => {
 
 for (const how of ['drop', 'log-start'] as const) {
   test(`a read that races with a ${how} leaves no deleted file open`, async () => {
-    const world = new World()
+    const world = new StoreTestMachine()
     const options = { tailCacheBytes: 0, maxOpenFiles: 100 }
     const config = { segmentBytes: 3000, segmentMs: 1_000_000_000, indexIntervalBytes: 1 }
     const before = await world.open(options)
@@ -37,7 +37,7 @@ for (const how of ['drop', 'log-start'] as const) {
     await world.do(before.flush())
     world.host.powerCut('lose')
     const store = await world.open(options)
-    const log = found(store)
+    const log = existingLog(store)
     const { disk } = world
     const path = '/data/logs/a.1/00000000000000000000.log'
     // The reader first builds the index, and then reads the requested data.

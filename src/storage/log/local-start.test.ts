@@ -6,13 +6,13 @@ import { asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
 
 /** Creates six one-record segments in two epochs, and releases the first three, with one snapshot from before and one from after. */
-async function begunLater(world: World): Promise<{ store: Store; log: StoredLog }> {
+async function begunLater(world: StoreTestMachine): Promise<{ store: Store; log: StoredLog }> {
   const store = await world.open(UNCACHED)
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 100 })
   for (let at = 0; at < 6; at++) {
@@ -28,18 +28,18 @@ async function begunLater(world: World): Promise<{ store: Store; log: StoredLog 
   return reopened(world)
 }
 
-async function reopened(world: World): Promise<{ store: Store; log: StoredLog }> {
+async function reopened(world: StoreTestMachine): Promise<{ store: Store; log: StoredLog }> {
   const store = await world.open(UNCACHED)
-  return { store, log: found(store) }
+  return { store, log: existingLog(store) }
 }
 
-const read = async (world: World, log: StoredLog, from: number) =>
+const read = async (world: StoreTestMachine, log: StoredLog, from: number) =>
   world.do((async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))())
 
 const fails = (code: string) => (error: unknown) => error instanceof StoreError && error.code === code
 
 test('a log keeps epochs from its log start offset, and data from its local start offset', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log } = await begunLater(world)
   assert.deepEqual([log.logStart, log.localStart, log.end], [0, 3, position(2, 6)])
   assert.equal(log.damage, undefined)
@@ -59,7 +59,7 @@ test('a log keeps epochs from its log start offset, and data from its local star
 })
 
 test('a released log accepts appends and compaction, but no truncation below its local start', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log } = await begunLater(world)
   append(log)
   assert.throws(() => log.truncate(position(2, 2)), /below the local start/)
@@ -76,7 +76,7 @@ test('a released log accepts appends and compaction, but no truncation below its
 })
 
 test('the log start advances independently, and pulls the local start along once it passes it', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log } = await begunLater(world)
   const starts = (): number[] => [log.logStart, log.localStart]
   log.advanceLogStart(asOffset(2))
@@ -92,7 +92,7 @@ test('the log start advances independently, and pulls the local start along once
 })
 
 test('an install sets both start offsets at once, even below their previous values', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log } = await begunLater(world)
   log.install({ logStart: asOffset(1), epochs: log.epochs.entries.slice(0, 1) })
   assert.deepEqual([log.logStart, log.localStart, log.end], [1, 1, position(1, 1)])

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asLeaderEpoch, asLocalStart, asOffset } from '../../base/brand.ts'
+import { asLeaderEpoch, asLocalLogStartOffset, asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
-import { checkCut } from './log-checks.ts'
+import { checkTruncation } from './log-checks.ts'
 import { position } from '../testing/world.ts'
 
 /** Epoch 1 covers offsets 0 to 4, epoch 2 up to 6, and epoch 4 up to 9. The local start offset is 2. */
 const log = {
   logStart: asOffset(0),
-  localStart: asLocalStart(2),
+  localStart: asLocalLogStartOffset(2),
   end: position(4, 9),
   epochs: new EpochTable(
     [
@@ -30,7 +30,7 @@ test('a truncation must target a position in the log, at or above the local star
     [4, 6],
     [4, 9],
   ] as const) {
-    checkCut(log, position(epoch, offset))
+    checkTruncation(log, position(epoch, offset))
   }
   const refused = [
     [1, 1, /below the local start/],
@@ -40,6 +40,6 @@ test('a truncation must target a position in the log, at or above the local star
     [3, 7, /epoch 3 ended before 7/],
   ] as const
   for (const [epoch, offset, why] of refused) {
-    assert.throws(() => checkCut(log, position(epoch, offset)), why)
+    assert.throws(() => checkTruncation(log, position(epoch, offset)), why)
   }
 })

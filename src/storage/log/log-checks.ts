@@ -34,7 +34,7 @@ function startOf({ end: { offset: end }, logStart }: AcceptedLog, first: BatchSu
 }
 
 /** Asserts that a truncation leaves a valid log: the offset must lie between the start of its epoch and the start of the next. */
-export function checkCut({ end, logStart, localStart, epochs }: AcceptedLog, to: Position): void {
+export function checkTruncation({ end, logStart, localStart, epochs }: AcceptedLog, to: Position): void {
   assert(to.offset >= localStart, () => `truncation to ${to.offset} below the local start`)
   assert(to.offset <= end.offset, () => `truncation to ${to.offset} above the end`)
   const above = epochs.entries.find((entry) => entry.epoch > to.epoch)

@@ -8,7 +8,7 @@ import type { Piece } from '../cache/piece.ts'
 import type { StoredHardState, StoredInstall } from '../store.ts'
 
 /** The log's durable position once this operation is durable, unless a truncation is pending by then. */
-export interface Mark {
+export interface DurableMark {
   readonly after: Position
   /** True for a truncation or an install, which is reported separately, before any later change. */
   readonly cut: boolean
@@ -22,31 +22,31 @@ export interface CreateOp {
   readonly hasTombstone: boolean
 }
 
-export interface AppendOp extends Mark {
+export interface AppendOp extends DurableMark {
   readonly kind: 'append'
   readonly piece: Piece
   /** See `AppendOptions.checked`. */
   readonly checked: boolean
 }
 
-export interface EpochStartOp extends Mark {
+export interface EpochStartOp extends DurableMark {
   readonly kind: 'epoch-start'
   readonly entry: EpochStart
 }
 
-export interface TruncateOp extends Mark {
+export interface TruncateOp extends DurableMark {
   readonly kind: 'truncate'
   readonly to: Position
   /** How many bytes of the segment file remain. Undefined until it has been looked up. */
   keptBytes: number | undefined
 }
 
-export interface InstallOp extends Mark {
+export interface InstallOp extends DurableMark {
   readonly kind: 'install'
   readonly to: StoredInstall
 }
 
-export interface StartOp extends Mark {
+export interface StartOffsetOp extends DurableMark {
   /** `log-start` advances the log start offset, and `release` only the local start offset. */
   readonly kind: 'log-start' | 'release'
   readonly offset: Offset
@@ -66,7 +66,7 @@ export interface ReplaceOp {
   readonly done: (counts: boolean) => void
 }
 
-export type Replacement = Omit<ReplaceOp, 'kind' | 'done'>
+export type SegmentReplacement = Omit<ReplaceOp, 'kind' | 'done'>
 
 export interface DropOp {
   readonly kind: 'drop'
@@ -75,7 +75,7 @@ export interface DropOp {
 }
 
 /** A barrier that calls `reached` once all earlier operations are durable. */
-export interface MarkerOp {
+export interface BarrierOp {
   readonly kind: 'marker'
   readonly reached: () => void
 }
@@ -86,7 +86,7 @@ export type QueuedOp =
   | EpochStartOp
   | TruncateOp
   | InstallOp
-  | StartOp
+  | StartOffsetOp
   | ReplaceOp
   | DropOp
-  | MarkerOp
+  | BarrierOp

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { testBatch } from '../testing/batches.ts'
-import { append, create, position, World } from '../testing/world.ts'
+import { append, create, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE_LOG = { segmentBytes: 1 << 20, segmentMs: 1_000_000_000, indexIntervalBytes: 1 << 29 }
 /** Larger than what a scan reads at once. */
@@ -24,7 +24,7 @@ function appendAt(log: StoredLog, timestampMs: number): Uint8Array {
 async function replacedMeanwhile<T>(
   read: (log: StoredLog) => Promise<T>,
 ): Promise<{ readonly answer: T; readonly replacement: Uint8Array }> {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', LARGE_LOG)
   for (const timestampMs of [1000, 2000, 3000]) appendAt(log, timestampMs)
@@ -52,7 +52,7 @@ test('a read that races with a truncation returns data from the truncated log', 
 })
 
 test('a timestamp lookup moves on if all matches in a segment are below the log start', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
   for (const timestampMs of [5000, 1000, 2000, 1000, 1000]) appendAt(log, timestampMs)
@@ -64,7 +64,7 @@ test('a timestamp lookup moves on if all matches in a segment are below the log 
 })
 
 test('a timestamp lookup does not continue in segments that a truncation has removed', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
   for (const timestampMs of [1000, 2000, 3000, 3000, 3000, 3000]) appendAt(log, timestampMs)
@@ -94,7 +94,7 @@ test('corruption that is truncated during the scan for it is not reported', asyn
   for (const [search, replaced] of searches.flatMap((one) => [[one, false] as const, [one, true] as const])) {
     // Let the truncation overtake each of the scan's reads in turn.
     for (let step = 0, overtaken = true; overtaken; step++) {
-      const world = new World()
+      const world = new StoreTestMachine()
       const store = await world.open(NO_CACHE)
       const log = create(store, 'a', LARGE_LOG)
       for (const timestampMs of [1000, 1000, 2000]) appendAt(log, timestampMs)
@@ -138,7 +138,7 @@ test('corruption that is truncated during the scan for it is not reported', asyn
 })
 
 test('sequential readers resume without a scan, even after a truncation', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
   const log = create(store, 'a', LARGE_LOG)
   for (let i = 0; i < 5; i++) append(log, LARGE)

@@ -2,12 +2,18 @@
 
 import { partitionPoint } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { baseOffsetAt, batchBytesAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
+import {
+  baseOffsetAt,
+  batchBytesAt,
+  batchPositionsIn,
+  lastOffsetAt,
+  leaderEpochAt,
+} from '../../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { Log } from './log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
-import type { NextReads } from '../cache/next-reads.ts'
+import type { ReadAheadCache } from '../cache/next-reads.ts'
 import type { FileRead, ReadHint } from '../segments/read-batches.ts'
 import { isDamage, type SegmentReader } from '../segments/segment-reader.ts'
 import type { SegmentDamage } from '../recovery/find-damage.ts'
@@ -16,13 +22,13 @@ import { StoreError, type ReadRequest, type SegmentInfo, type StoredBytes } from
 const HINTS_PER_LOG = 8
 const HINTS_MAX = 4096
 
-export class LogReads {
+export class LogReadPath {
   readonly #reader: SegmentReader
-  readonly #next: NextReads
+  readonly #next: ReadAheadCache
   /** The file positions at which sequential readers will continue, newest last. Every truncation invalidates them. */
   readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: ReadHint[] }>()
 
-  constructor(reader: SegmentReader, next: NextReads) {
+  constructor(reader: SegmentReader, next: ReadAheadCache) {
     this.#next = next
     this.#reader = reader
   }
@@ -94,7 +100,7 @@ export class LogReads {
     if (known !== undefined && known.to > log.localStart) throw damaged(log, known)
     try {
       return await this.#reader.seekTimestamp(
-        indexed(log, segment),
+        indexedSegmentOf(log, segment),
         timestampMs,
         asOffset(log.localStart),
         above ?? known,
@@ -198,7 +204,7 @@ export class LogReads {
       const goesOn = hint !== undefined && how.damage === undefined
       const ahead = goesOn ? await this.#next.take(hint, request) : undefined
       if (changed()) return undefined
-      const result = ahead ?? (await this.#reader.read(indexed(log, segment), request, how))
+      const result = ahead ?? (await this.#reader.read(indexedSegmentOf(log, segment), request, how))
       if (changed()) return undefined
       checkEpochs(log, result.read)
       this.#remember(log, result.hint)
@@ -226,7 +232,7 @@ export class LogReads {
       request,
       // A batch is always read whole, even if it exceeds `maxBytes`.
       bytes: Math.max(request.maxBytes, last.read.bytes),
-      read: () => this.#reader.readAt(indexed(log, segment), request, last.hint),
+      read: () => this.#reader.readAt(indexedSegmentOf(log, segment), request, last.hint),
       isStale: changedSince(log, segment, request.from),
     })
   }
@@ -275,7 +281,7 @@ export class LogReads {
   }
 }
 
-export function indexed(log: Log, segment: Pick<SegmentState, 'baseOffset' | 'bytes'>): IndexedSegment {
+export function indexedSegmentOf(log: Log, segment: Pick<SegmentState, 'baseOffset' | 'bytes'>): IndexedSegment {
   return {
     directory: log.path,
     base: segment.baseOffset,
@@ -323,7 +329,7 @@ function corrupt(log: Log, segment: SegmentState, error: unknown): StoreError {
  */
 function checkEpochs(log: Log, read: StoredBytes): void {
   for (const chunk of read.chunks) {
-    for (const at of batchesIn(chunk)) {
+    for (const at of batchPositionsIn(chunk)) {
       if (leaderEpochAt(chunk, at) === log.epochs.epochAt(lastOffsetAt(chunk, at))) continue
       const offset = baseOffsetAt(chunk, at)
       throw new StoreError('corrupt', `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`)

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 /** Epoch 1 from 0 to 4, epoch 3 from 4 to 6, epoch 5 from 6 to 7, all durable. */
-async function logOfThreeEpochs(world: World) {
+async function logOfThreeEpochs(world: StoreTestMachine) {
   const store = await world.open()
   const log = create(store)
   for (let i = 0; i < 4; i++) append(log)
@@ -33,7 +33,7 @@ test('until a truncation is durable, the durable position is the last one before
     [position(5, 6), position(3, 6)],
     [position(1, 0), position(-1, 0)],
   ] as const) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { store, log } = await logOfThreeEpochs(world)
     log.truncate(to)
     assert.deepEqual(log.durable, below)
@@ -43,7 +43,7 @@ test('until a truncation is durable, the durable position is the last one before
 })
 
 test('a truncation above the durable position leaves it unchanged', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log } = await logOfThreeEpochs(world)
   for (let i = 0; i < 3; i++) append(log)
   log.truncate(position(5, 9))
@@ -54,7 +54,7 @@ test('a truncation above the durable position leaves it unchanged', async () => 
 
 test('a truncation to an offset outside its epoch is a programming error', async () => {
   for (const to of [position(1, 5), position(3, 7), position(5, 8), position(3, 3), position(5, 5), position(0, 1)]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { log } = await logOfThreeEpochs(world)
     assert.throws(() => log.truncate(to), { name: 'AssertionError' }, JSON.stringify(to))
     assert.deepEqual(log.end, position(5, 7))
@@ -66,7 +66,7 @@ test('a truncation to an offset outside its epoch is a programming error', async
 })
 
 test('reads return the batches that replaced truncated ones, also from memory', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const kept = append(log, 60)
@@ -80,7 +80,7 @@ test('reads return the batches that replaced truncated ones, also from memory', 
 })
 
 test('a truncation at a segment boundary reads neither segment', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
   const sent = [append(log, 3000), append(log, 3000)]
@@ -94,11 +94,11 @@ test('a truncation at a segment boundary reads neither segment', async () => {
   const reads = world.disk.calls.slice(before).filter(({ operation }) => operation === 'read')
   assert.deepEqual(reads, [])
   world.host.powerCut('lose')
-  assert.deepEqual(await world.read(found(await world.open())), Buffer.concat(sent))
+  assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(sent))
 })
 
 test('nothing is written over truncated bytes of a file before the truncation is durable', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const sent = [append(log, 3000), append(log, 3000)]
@@ -125,7 +125,7 @@ test('nothing is written over truncated bytes of a file before the truncation is
 })
 
 test('a large append does not touch files until the log start change before it is durable', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
   for (let i = 0; i < 3; i++) append(log, 3000)
@@ -144,7 +144,7 @@ test('a large append does not touch files until the log start change before it i
 })
 
 test('listeners are notified of a vote, and only once of a vote and a truncation in one frame', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log } = await logOfThreeEpochs(world)
   const heard: number[][] = []
   log.onDurable(({ offset }) => heard.push([log.durableHardState.term, offset]))

@@ -4,31 +4,31 @@
 // Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
 
 import { assert } from '../../base/assert.ts'
-import { asOffset, type LeaderEpoch, type LocalStart, type LogId, type Offset } from '../../base/brand.ts'
+import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { epochStartOf, NO_EPOCH, type EpochTable } from '../../base/epoch-table.ts'
 import { Level } from '../../base/format-level.ts'
 import { type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary } from '../../records/batch-header.ts'
-import { AcceptedStarts } from './accepted-starts.ts'
+import { LogStartOffsets } from './accepted-starts.ts'
 import { splitBatches } from './append-parts.ts'
 import { copyEpochs, type LogState } from '../journal/log-state.ts'
-import { FileWork } from '../segments/file-work.ts'
-import type { QueuedOp, Replacement } from './log-op.ts'
+import { SegmentFileWork } from '../segments/file-work.ts'
+import type { QueuedOp, SegmentReplacement } from './log-op.ts'
 import { LogQueue } from './log-queue.ts'
-import { checkContiguous, checkCut, checkInstall } from './log-checks.ts'
+import { checkContiguous, checkTruncation, checkInstall } from './log-checks.ts'
 import { DurableState } from './durable-state.ts'
 import { LogLifecycle } from './log-lifecycle.ts'
 import { LogDamage } from '../recovery/log-damage.ts'
 import { positionBelow } from './position-below.ts'
 import { hasVoters } from '../journal/raft-fields.ts'
 import type { LogOwner } from './log-owner.ts'
-import type { LogReads } from './log-reads.ts'
+import type { LogReadPath } from './log-reads.ts'
 import { priorityOfAppend } from '../directory/space.ts'
 import type { LogTail } from '../cache/log-tail.ts'
 import type {
   AppendOptions,
-  Damage,
+  DamagedRange,
   LogPriority,
   StoredHardState,
   StoredInstall,
@@ -50,18 +50,18 @@ export class Log implements StoredLog {
   readonly priority: LogPriority
   readonly tail: LogTail
   readonly queue = new LogQueue()
-  readonly files = new FileWork()
+  readonly files = new SegmentFileWork()
   readonly lifecycle: LogLifecycle
   readonly durableState: DurableState
   readonly damages: LogDamage
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexFiles
   readonly #host: LogOwner
-  readonly #reads: LogReads
+  readonly #reads: LogReadPath
   #config: LogConfig
   #end: Position
   #epochs: EpochTable
-  readonly #starts: AcceptedStarts
+  readonly #starts: LogStartOffsets
   #hardState: StoredHardState
   #truncations = 0
 
@@ -72,7 +72,7 @@ export class Log implements StoredLog {
       readonly path: string
       readonly priority: LogPriority
       readonly tail: LogTail
-      readonly reads: LogReads
+      readonly reads: LogReadPath
       readonly snapshots: (log: StoredLog, path: string) => Snapshots
       readonly txnIndex: TxnIndexFiles
       readonly created: boolean
@@ -88,7 +88,7 @@ export class Log implements StoredLog {
     this.#end = state.end
     this.durableState = new DurableState(state.end, state.hardState)
     this.#epochs = copyEpochs(state.epochs)
-    this.#starts = new AcceptedStarts(state)
+    this.#starts = new LogStartOffsets(state)
     this.#hardState = state.hardState
     this.lifecycle = new LogLifecycle(state.id, deps.created)
     this.damages = new LogDamage(this.#starts)
@@ -112,7 +112,7 @@ export class Log implements StoredLog {
     return this.#starts.logStart
   }
 
-  get localStart(): LocalStart {
+  get localStart(): LocalLogStartOffset {
     return this.#starts.localStart
   }
 
@@ -199,7 +199,7 @@ export class Log implements StoredLog {
 
   truncate(to: Position): void {
     this.lifecycle.checkOpen()
-    checkCut(this, to)
+    checkTruncation(this, to)
     this.#epochs.truncate(to)
     const after = { epoch: this.#epochs.last, offset: to.offset }
     this.#end = after
@@ -219,7 +219,7 @@ export class Log implements StoredLog {
     if (begin > logStart) this.#checkReleases()
     this.#epochs.truncate({ epoch: NO_EPOCH, offset: logStart })
     for (const entry of epochs) this.#epochs.add(entry)
-    this.#starts.beginAnew(logStart, begin)
+    this.#starts.reset(logStart, begin)
     this.#end = { epoch: this.#epochs.last, offset: begin }
     this.#truncations++
     this.tail.clear()
@@ -247,12 +247,12 @@ export class Log implements StoredLog {
     this.#push({ kind: 'release', offset: to, after: this.#end, cut: false })
   }
 
-  get damage(): Damage | undefined {
+  get damage(): DamagedRange | undefined {
     const first = this.damages.first
     return first === undefined ? undefined : { from: first.from, to: first.to }
   }
 
-  onDamage(listener: (damage: Damage) => void): void {
+  onDamage(listener: (damage: DamagedRange) => void): void {
     this.damages.onDamage(listener)
   }
 
@@ -271,7 +271,7 @@ export class Log implements StoredLog {
   }
 
   /** Resolves to true once the new file is in place, or to false if the replacement was rejected. */
-  replaceSegments(replacement: Replacement): Promise<boolean> {
+  replaceSegments(replacement: SegmentReplacement): Promise<boolean> {
     if (this.lifecycle.isClosed) return Promise.resolve(false)
     return new Promise((done) => this.#push({ kind: 'replace', ...replacement, done }))
   }

@@ -15,7 +15,7 @@ import { readWholeFile } from '../files.ts'
 import { decodeRecord, encodeRecord, type JournalRecord } from '../journal/journal-record.ts'
 import { JournalDamage, type Store, type StoredHardState } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, DIRECTORY, found, position, World } from '../testing/world.ts'
+import { append, create, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const voters = (...nodes: number[]): Voter[] =>
   nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: `d${node}` }))
@@ -77,18 +77,18 @@ test('the encoding of a version 4 checkpoint is unchanged', () => {
   assert.deepEqual(encodeCheckpoint(decodeCheckpoint(CHECKPOINT_BYTES)), CHECKPOINT_BYTES)
 })
 
-async function opened(world: World): Promise<Store> {
+async function opened(world: StoreTestMachine): Promise<Store> {
   const store = await world.open()
   await world.do(store.raiseLevel(Level.MEMBERSHIP))
   return store
 }
 
-async function checkpointVersion(world: World): Promise<number | undefined> {
+async function checkpointVersion(world: StoreTestMachine): Promise<number | undefined> {
   return (await world.do(readWholeFile(world.env.disk, `${DIRECTORY}/checkpoint`)))[5]
 }
 
 test('no membership state is written below its feature level', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   assert.throws(() => log.startEpoch(asLeaderEpoch(2), JOINT), /feature level/)
@@ -97,11 +97,11 @@ test('no membership state is written below its feature level', async () => {
   log.saveHardState(TOMBSTONE)
   await world.do(store.close())
   assert.equal(await checkpointVersion(world), 2)
-  assert.deepEqual(found(await world.open()).hardState, { term: 7, votedFor: 3, suspect: false })
+  assert.deepEqual(existingLog(await world.open()).hardState, { term: 7, votedFor: 3, suspect: false })
 })
 
 test('the feature level may be raised concurrently, and never decreases', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   await world.do(Promise.all([Level.MEMBERSHIP, Level.TIERS, Level.MEMBERSHIP].map((level) => store.raiseLevel(level))))
   world.host.powerCut()
@@ -109,7 +109,7 @@ test('the feature level may be raised concurrently, and never decreases', async 
 })
 
 test('a replica is created from the stricter of its tombstone and the given one', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   let store = await opened(world)
   create(store)
   store.drop(A, TOMBSTONE)
@@ -120,13 +120,13 @@ test('a replica is created from the stricter of its tombstone and the given one'
   await world.do(store.flush())
   world.host.powerCut()
   store = await world.open()
-  assert.deepEqual(found(store).hardState, { ...TOMBSTONE, floor: position(6, 4) })
+  assert.deepEqual(existingLog(store).hardState, { ...TOMBSTONE, floor: position(6, 4) })
   assert.equal(store.tombstones.size, 0)
 })
 
 test('a removed tombstone is gone, whether its drop was journaled or not', async () => {
   for (const isJournaled of [true, false]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const store = await opened(world)
     create(store)
     store.drop(A, TOMBSTONE)
@@ -139,7 +139,7 @@ test('a removed tombstone is gone, whether its drop was journaled or not', async
 })
 
 test('the latest voters are recovered from the journal if the checkpoint is damaged', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await opened(world)
   const log = create(store)
   log.startEpoch(asLeaderEpoch(2), JOINT)
@@ -157,7 +157,7 @@ test('the latest voters are recovered from the journal if the checkpoint is dama
 })
 
 test('the voters of the highest epoch are reported, in whatever order the journal files are read', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   for (const [epoch, set] of [
     [2, JOINT],
     [3, JOINT.final],

@@ -10,7 +10,7 @@ import { CHECKPOINT_FILE, decodeCheckpoint } from '../journal/checkpoint.ts'
 import { readWholeFile } from '../files.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, DIRECTORY, found, position, World } from '../testing/world.ts'
+import { append, create, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
@@ -18,7 +18,7 @@ const logFile = (base: number): string => `/data/logs/a.1/${String(base).padStar
 
 /** Creates six batches in segments (one each, unless a size is given), and a seventh that is only in the journal. */
 async function sixAndOne(
-  world: World,
+  world: StoreTestMachine,
   segmentBytes = 100,
 ): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
@@ -35,10 +35,10 @@ async function sixAndOne(
   return { store, log, sent }
 }
 
-const readOne = (world: World, log: StoredLog, from: number): Promise<unknown> =>
+const readOne = (world: StoreTestMachine, log: StoredLog, from: number): Promise<unknown> =>
   world.do((async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))())
 
-const segmentFiles = (world: World): number =>
+const segmentFiles = (world: StoreTestMachine): number =>
   world.host.files.files().filter(({ path }) => path.endsWith('.log')).length
 
 const startsOf = (log: StoredLog): number[] => [log.logStart, log.localStart]
@@ -46,12 +46,12 @@ const startsOf = (log: StoredLog): number[] => [log.logStart, log.localStart]
 test('a power cut at any step of a release leaves the log either complete or fully released', async () => {
   for (const to of [1, 5]) {
     for (let step = 0; ; step++) {
-      const world = new World(step + 1)
+      const world = new StoreTestMachine(step + 1)
       const { store, log, sent } = await sixAndOne(world)
       log.release(asOffset(to))
       assert.deepEqual(startsOf(log), [0, to])
       const failed = await world.cutAt(step, store.flush())
-      const again = found(await world.open(UNCACHED))
+      const again = existingLog(await world.open(UNCACHED))
       const begin = again.localStart
       assert.ok(begin === to || (failed && begin === 0), `step ${step}: begins at ${begin}`)
       assert.equal(again.logStart, 0)
@@ -71,7 +71,7 @@ test('a power cut at any step of a release leaves the log either complete or ful
 })
 
 test('no file is deleted before the release is durable', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log } = await sixAndOne(world)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.includes('/journal/')
   const before = world.disk.calls.length
@@ -96,13 +96,13 @@ test('changes accepted before and after a release keep their order', async () =>
     ['appends before', (log) => (append(log, LARGE), log.release(asOffset(4)))],
     ['it twice', (log) => (log.release(asOffset(4)), log.release(asOffset(3)))],
   ] as const satisfies readonly (readonly [string, (log: StoredLog) => unknown])[]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { store, log, sent } = await sixAndOne(world)
     change(log)
     const { end } = log
     await world.do(store.flush())
     world.host.powerCut('lose')
-    const again = found(await world.open(UNCACHED))
+    const again = existingLog(await world.open(UNCACHED))
     assert.deepEqual([again.localStart, again.end], [4, end], what)
     const bytes = await world.read(again, asOffset(again.localStart))
     assert.deepEqual(bytes.subarray(0, sent[4]!.length), Buffer.from(sent[4]!), what)
@@ -110,7 +110,7 @@ test('changes accepted before and after a release keep their order', async () =>
 })
 
 test('a pending release does not affect a log that is installed meanwhile', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log } = await sixAndOne(world)
   log.release(asOffset(4))
   log.install({ logStart: asOffset(1), epochs: log.epochs.entries.slice(0, 1) })
@@ -118,13 +118,13 @@ test('a pending release does not affect a log that is installed meanwhile', asyn
   const fresh = append(log)
   await world.do(store.flush())
   world.host.powerCut('lose')
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.deepEqual(startsOf(again), [1, 1])
   assert.deepEqual(await world.read(again), Buffer.from(fresh))
 })
 
 test('a rewrite of segments that are released meanwhile is discarded', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log, sent } = await sixAndOne(world)
   const rewriter = await world.do(log.rewriteSegments({ from: asOffset(2), to: asOffset(4) }))
   await world.do(rewriter!.write(Buffer.concat(sent.slice(2, 4))))
@@ -132,12 +132,12 @@ test('a rewrite of segments that are released meanwhile is discarded', async () 
   assert.equal(await world.do(rewriter!.commit({ tombstonesRemovedBelow: asOffset(0) })), false)
   await world.do(store.flush())
   world.host.powerCut('lose')
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.deepEqual(startsOf(again), [0, 3])
   assert.deepEqual(await world.read(again, asOffset(again.localStart)), Buffer.concat(sent.slice(3)))
 })
 
-async function harm(world: World, base: number, at: number): Promise<void> {
+async function harm(world: StoreTestMachine, base: number, at: number): Promise<void> {
   const file = await world.do(world.env.disk.open(logFile(base), 'write'))
   await world.do(file.write([new Uint8Array(LARGE)], at))
   await world.do(file.sync())
@@ -147,7 +147,7 @@ async function harm(world: World, base: number, at: number): Promise<void> {
 const isCorrupt = (error: unknown): boolean => error instanceof StoreError && error.code === 'corrupt'
 
 test('a release clears the damage below it', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await sixAndOne(world)
   await harm(world, 2, 100)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
@@ -158,7 +158,7 @@ test('a release clears the damage below it', async () => {
 })
 
 test('after a release inside a segment, repairing the damage above it suffices, and data below is never read', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log, sent } = await sixAndOne(world, 10 * LARGE)
   assert.equal(log.segments().length, 1)
   await harm(world, 0, sent[0]!.length + 100)
@@ -172,7 +172,7 @@ test('after a release inside a segment, repairing the damage above it suffices, 
   const bytes = await world.do(readWholeFile(world.env.disk, `${DIRECTORY}/${CHECKPOINT_FILE}`))
   const [state] = decodeCheckpoint(bytes).state.logs.values()
   assert.deepEqual([bytes[5], state?.segments[0]?.baseOffset, state?.localStart], [3, 0, 2])
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.deepEqual(startsOf(again), [0, 2])
   assert.deepEqual(await world.read(again, asOffset(again.localStart)), Buffer.concat(sent.slice(2)))
   await assert.rejects(readOne(world, again, 1), { code: 'not-local' })
@@ -180,14 +180,14 @@ test('after a release inside a segment, repairing the damage above it suffices, 
 
 test('an install atomically sets a local start offset above the log start offset', async () => {
   for (let step = 0; ; step++) {
-    const world = new World(step + 1)
+    const world = new StoreTestMachine(step + 1)
     const { store, log, sent } = await sixAndOne(world)
     const epochs = [...log.epochs.entries, { epoch: asLeaderEpoch(7), start: asOffset(40) }]
     log.install({ logStart: asOffset(1), begin: asOffset(50), epochs })
     assert.deepEqual([startsOf(log), log.end], [[1, 50], position(7, 50)])
     const fresh = append(log)
     const failed = await world.cutAt(step, store.flush())
-    const again = found(await world.open(UNCACHED))
+    const again = existingLog(await world.open(UNCACHED))
     const isNew = again.end.epoch === 7
     assert.ok(isNew || failed, `step ${step}`)
     assert.deepEqual(startsOf(again), isNew ? [1, 50] : [0, 0])
@@ -200,7 +200,7 @@ test('an install atomically sets a local start offset above the log start offset
 })
 
 test('a release is rejected in a directory that an older build may open', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   append(log)

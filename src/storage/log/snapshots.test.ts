@@ -6,12 +6,12 @@ import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
-import { position, World } from '../testing/world.ts'
+import { position, StoreTestMachine } from '../testing/world.ts'
 
 const body = (text: string): Uint8Array => Buffer.from(text)
 
-async function logTo(end: number): Promise<{ world: World; log: StoredLog }> {
-  const world = new World()
+async function logTo(end: number): Promise<{ world: StoreTestMachine; log: StoredLog }> {
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG })
   log.startEpoch(asLeaderEpoch(1))
@@ -22,7 +22,7 @@ async function logTo(end: number): Promise<{ world: World; log: StoredLog }> {
   return { world, log }
 }
 
-async function held(world: World, log: StoredLog): Promise<number[]> {
+async function held(world: StoreTestMachine, log: StoredLog): Promise<number[]> {
   const survey = await world.do(log.snapshots.survey())
   return survey.held.map(({ offset }) => offset)
 }

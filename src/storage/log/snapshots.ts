@@ -14,9 +14,9 @@ import { comparePositions, type Position } from '../../base/position.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Logger } from '../../env/env.ts'
 import { ByteReader, ByteWriter, FormatError } from '../byte-io.ts'
-import { readFileIfThere, unlinkIfThere, writeFileWhole } from '../files.ts'
-import { listIfThere } from '../segments/log-files.ts'
-import type { Snapshot, Snapshots, SnapshotSurvey, StoredLog } from '../store.ts'
+import { readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
+import { listIfExists } from '../segments/log-files.ts'
+import type { Snapshot, Snapshots, SnapshotListing, StoredLog } from '../store.ts'
 
 const MAGIC = 0x4348534e
 const VERSION = 1
@@ -87,7 +87,7 @@ export class SnapshotFiles implements Snapshots {
     return undefined
   }
 
-  async survey(): Promise<SnapshotSurvey> {
+  async survey(): Promise<SnapshotListing> {
     await this.#last
     const all = (await this.#names()).map(positionOf)
     return {
@@ -112,7 +112,7 @@ export class SnapshotFiles implements Snapshots {
 
   async #read(at: Position): Promise<Snapshot | undefined> {
     try {
-      const file = await readFileIfThere(this.#disk, `${this.#directory}/${nameOf(at)}`)
+      const file = await readFileIfExists(this.#disk, `${this.#directory}/${nameOf(at)}`)
       const bytes = file === undefined ? undefined : decodeSnapshot(file, at)
       if (file !== undefined && bytes === undefined) {
         this.#logger.warn('a snapshot is corrupt, or was written by a newer version', {
@@ -131,7 +131,7 @@ export class SnapshotFiles implements Snapshots {
   async #write({ at, bytes }: Snapshot): Promise<boolean> {
     try {
       await this.#ready()
-      await writeFileWhole(this.#disk, this.#directory, nameOf(at), encodeSnapshot(at, bytes))
+      await writeFileAtomically(this.#disk, this.#directory, nameOf(at), encodeSnapshot(at, bytes))
       await this.#removeOld()
       return true
     } catch (error) {
@@ -156,13 +156,13 @@ export class SnapshotFiles implements Snapshots {
     const isPast = adopted && (this.#holds(adopted) || adopted.offset < this.#log.logStart)
     if (adopted !== undefined && isPast === false) kept.add(nameOf(adopted))
     for (const name of names) {
-      if (!kept.has(name)) await unlinkIfThere(this.#disk, `${this.#directory}/${name}`)
+      if (!kept.has(name)) await unlinkIfExists(this.#disk, `${this.#directory}/${name}`)
     }
   }
 
   /** Lists the snapshot files, sorted by offset and then epoch. */
   async #names(): Promise<string[]> {
-    const names = (await listIfThere(this.#disk, this.#directory)) ?? []
+    const names = (await listIfExists(this.#disk, this.#directory)) ?? []
     return names.filter((name) => parseName(name) !== undefined).toSorted(byPosition)
   }
 }

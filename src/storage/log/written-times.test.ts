@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { append, create, found, World } from '../testing/world.ts'
+import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('a segment without timestamps reports its file time after a restart, until it is written again', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   let store = await world.open()
   const before = create(store)
   append(before, 100, -1)
@@ -16,7 +16,7 @@ test('a segment without timestamps reports its file time after a restart, until 
   await world.pass(100_000)
 
   store = await world.open()
-  const after = found(store)
+  const after = existingLog(store)
   const { writtenMs = 0 } = after.segments()[0] ?? {}
   assert.ok(writtenMs <= stoppedMs && writtenMs > stoppedMs - 10_000, `written at ${writtenMs}`)
   append(after, 100, -1)
@@ -25,12 +25,12 @@ test('a segment without timestamps reports its file time after a restart, until 
 })
 
 test('a segment with timestamps does not use its file time', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   let store = await world.open()
   append(create(store))
   await world.do(store.close())
   world.host.kill()
   store = await world.open()
-  assert.equal(found(store).segments()[0]?.writtenMs, undefined)
+  assert.equal(existingLog(store).segments()[0]?.writtenMs, undefined)
   await world.do(store.close())
 })

@@ -6,13 +6,13 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { MAGIC_AT } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
-import { append, create, type DiskCall, found, position, World } from '../testing/world.ts'
+import { append, create, type DiskCall, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
 /** Corrupts the magic byte of the batch at offset `bad`. */
-async function damage(world: World, batches: readonly Uint8Array[], bad: number): Promise<void> {
+async function damage(world: StoreTestMachine, batches: readonly Uint8Array[], bad: number): Promise<void> {
   const file = await world.do(world.env.disk.open(FILE, 'write'))
   const at = batches.slice(0, bad).reduce((sum, batch) => sum + batch.length, 0)
   await world.do(file.write([Uint8Array.of(77)], at + MAGIC_AT))
@@ -20,8 +20,8 @@ async function damage(world: World, batches: readonly Uint8Array[], bad: number)
 }
 
 /** Creates an unindexed segment of five batches, one of them corrupt. */
-async function damagedAt(bad: number): Promise<{ world: World; log: StoredLog }> {
-  const world = new World()
+async function damagedAt(bad: number): Promise<{ world: StoreTestMachine; log: StoredLog }> {
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1 })
   const log = create(store)
   const batches = Array.from({ length: 5 }, (_, i) => append(log, LARGE, 1000 + i))
@@ -31,11 +31,11 @@ async function damagedAt(bad: number): Promise<{ world: World; log: StoredLog }>
     await world.do(world.env.disk.unlink(FILE.replace(/log$/, kind)))
   }
   await damage(world, batches, bad)
-  return { world, log: found(await world.open({ tailCacheBytes: 1 })) }
+  return { world, log: existingLog(await world.open({ tailCacheBytes: 1 })) }
 }
 
 /** Truncates to offset 2 and appends new data, while a stalled segment write keeps the truncation out of the journal. */
-async function cutAtTwo(world: World, log: StoredLog): Promise<void> {
+async function cutAtTwo(world: StoreTestMachine, log: StoredLog): Promise<void> {
   world.disk.holds = ({ operation, path }) => operation === 'write' && path === FILE
   append(log, LARGE)
   await world.pass(10)
@@ -63,7 +63,7 @@ for (const bad of [2, 3, 4]) {
 }
 
 test('a corrupt header just above the requested range does not affect the read', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1 })
   const log = create(store)
   const batches = Array.from({ length: 5 }, () => append(log, LARGE))

@@ -3,7 +3,7 @@
 import type { Disk } from '../../env/disk.ts'
 import { decodeCheckpoint } from '../journal/checkpoint.ts'
 import { readWholeFile } from '../files.ts'
-import { FRAME_HEAD_BYTES, FRAME_MAGIC } from '../journal/journal-frame.ts'
+import { JOURNAL_FRAME_HEADER_BYTES, FRAME_MAGIC } from '../journal/journal-frame.ts'
 import { readFrameAt } from '../journal/journal-reader.ts'
 
 export interface FileBytes {
@@ -11,7 +11,7 @@ export interface FileBytes {
   readonly bytes: Uint8Array
 }
 
-export interface PlaceToDamage {
+export interface CorruptionTarget {
   readonly path: string
   readonly position: number
 }
@@ -20,9 +20,13 @@ export interface PlaceToDamage {
  * Picks a byte in a frame that replay needs and that two more frames follow. The first of those proves that the frame was fsynced,
  * and is itself fsynced. Falls back to a byte of the checkpoint if there is no such frame. `pick` is uniform in [0, 1).
  */
-export function placeToDamage(checkpoint: FileBytes, journal: readonly FileBytes[], pick: number): PlaceToDamage {
+export function pickCorruptionTarget(
+  checkpoint: FileBytes,
+  journal: readonly FileBytes[],
+  pick: number,
+): CorruptionTarget {
   const { generation, nextLsn } = decodeCheckpoint(checkpoint.bytes).cursor
-  const found: (PlaceToDamage & { readonly lsn: number })[] = []
+  const found: (CorruptionTarget & { readonly lsn: number })[] = []
   for (const { path, bytes } of journal) {
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     const magic = Buffer.alloc(4)
@@ -32,7 +36,7 @@ export function placeToDamage(checkpoint: FileBytes, journal: readonly FileBytes
       if (head === undefined || head.lsn < nextLsn) continue
       const { number, salt } = head.generation
       if (number !== generation.number || salt !== generation.salt) continue
-      found.push({ path, position: at + FRAME_HEAD_BYTES, lsn: head.lsn })
+      found.push({ path, position: at + JOURNAL_FRAME_HEADER_BYTES, lsn: head.lsn })
     }
   }
   found.sort((a, b) => a.lsn - b.lsn)
@@ -47,7 +51,7 @@ export async function damageJournal(disk: Disk, directory: string, pick: number)
   const present = await disk.list(`${directory}/journal`)
   const names = present.map(({ name }) => name).filter((name) => name.endsWith('.journal'))
   const journal = await Promise.all(names.map((name) => load(`${directory}/journal/${name}`)))
-  const { path, position } = placeToDamage(checkpoint, journal, pick)
+  const { path, position } = pickCorruptionTarget(checkpoint, journal, pick)
   const file = await disk.open(path, 'write')
   const byte = new Uint8Array(1)
   await file.read(byte, position)

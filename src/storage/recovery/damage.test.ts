@@ -7,9 +7,9 @@ import { crc32c } from '../../base/crc32c.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import { fillerBatch } from '../../records/filler.ts'
 import { ATTRIBUTES_AT, CRC_AT, putInt32, stampBatch, summarizeBatches } from '../../records/batch-header.ts'
-import { StoreError, type Damage, type StoredLog } from '../store.ts'
+import { StoreError, type DamagedRange, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const ONE_BATCH_SEGMENTS = { ...SMALL_LOG, segmentBytes: 100 }
@@ -17,14 +17,14 @@ const UNCACHED = { tailCacheBytes: 1 }
 
 const logFile = (base: number): string => `/data/logs/a.1/${String(base).padStart(20, '0')}.log`
 
-async function change(world: World, path: string, at: number, bytes: Uint8Array): Promise<void> {
+async function change(world: StoreTestMachine, path: string, at: number, bytes: Uint8Array): Promise<void> {
   const file = await world.do(world.env.disk.open(path, 'write'))
   await world.do(file.write([bytes], at))
   await world.do(file.sync())
   await world.do(file.close())
 }
 
-async function flip(world: World, path: string, at: number): Promise<void> {
+async function flip(world: StoreTestMachine, path: string, at: number): Promise<void> {
   const file = await world.do(world.env.disk.open(path, 'read'))
   const byte = new Uint8Array(1)
   await world.do(file.read(byte, at))
@@ -34,14 +34,14 @@ async function flip(world: World, path: string, at: number): Promise<void> {
 
 const isCorrupt = (error: unknown): boolean => error instanceof StoreError && error.code === 'corrupt'
 
-async function readOne(world: World, log: StoredLog, from: number): Promise<Offset> {
+async function readOne(world: StoreTestMachine, log: StoredLog, from: number): Promise<Offset> {
   const request = { from: asOffset(from), below: log.end.offset, maxBytes: 1 }
   const answer = await world.do((async () => log.read(request))())
   return answer.next
 }
 
 /** Returns the offsets that can't be read, checking batch by batch. */
-async function unreadable(world: World, log: StoredLog): Promise<number[]> {
+async function unreadable(world: StoreTestMachine, log: StoredLog): Promise<number[]> {
   const bad: number[] = []
   for (let from: number = log.logStart; from < log.end.offset; from++) {
     try {
@@ -55,7 +55,12 @@ async function unreadable(world: World, log: StoredLog): Promise<number[]> {
 }
 
 /** Repairs the log from the leader's batches, as the replication layer would. */
-async function repair(world: World, log: StoredLog, leader: readonly Uint8Array[], batchesAtOnce = 100): Promise<void> {
+async function repair(
+  world: StoreTestMachine,
+  log: StoredLog,
+  leader: readonly Uint8Array[],
+  batchesAtOnce = 100,
+): Promise<void> {
   const summaries = leader.map((batch) => summarizeBatches(batch)[0]!)
   let next = log.damage?.from
   for (let calls = 0; log.damage !== undefined; calls++) {
@@ -71,7 +76,7 @@ async function repair(world: World, log: StoredLog, leader: readonly Uint8Array[
 }
 
 /** Creates a segment of six one-record batches, with two corrupt ones in the middle. */
-async function damagedLog(world: World): Promise<{ log: StoredLog; sent: Uint8Array[] }> {
+async function damagedLog(world: StoreTestMachine): Promise<{ log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
   const log = create(store)
   const sent = Array.from({ length: 6 }, () => append(log, LARGE))
@@ -81,13 +86,13 @@ async function damagedLog(world: World): Promise<{ log: StoredLog; sent: Uint8Ar
   await flip(world, logFile(0), size * 2 + 500)
   await flip(world, logFile(0), size * 3 + 9)
   world.host.kill()
-  return { log: found(await world.open(UNCACHED)), sent }
+  return { log: existingLog(await world.open(UNCACHED)), sent }
 }
 
 test('a read detects a corrupt batch and reports it once, and only the batches around it are served', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
-  const heard: Damage[] = []
+  const heard: DamagedRange[] = []
   log.onDamage((damage) => heard.push(damage))
   assert.equal(log.damage, undefined)
   assert.equal(await readOne(world, log, 1), 2)
@@ -105,7 +110,7 @@ test('a read detects a corrupt batch and reports it once, and only the batches a
   assert.deepEqual(await world.read(log), Buffer.concat([...sent, more]))
   assert.equal(await world.do(log.seekTimestamp(0, log.end.offset)), 0)
   world.host.powerCut('lose')
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.deepEqual(await world.read(again), Buffer.concat([...sent, more]))
   const left = world.host.files.files().filter((file) => file.path.endsWith('.swap'))
   assert.deepEqual(left, [])
@@ -117,7 +122,7 @@ test('a missing or short segment is reported as damage at startup', async () => 
     ['short', 3],
     ['folder', 0],
   ] as const) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const store = await world.open(UNCACHED)
     const log = create(store)
     const sent = Array.from({ length: 5 }, () => append(log, LARGE))
@@ -138,19 +143,19 @@ test('a missing or short segment is reported as damage at startup', async () => 
       await world.do(file.close())
     }
     world.host.kill()
-    const again = found(await world.open(UNCACHED))
+    const again = existingLog(await world.open(UNCACHED))
     assert.deepEqual(again.damage, { from, to: 5 }, what)
     assert.deepEqual(again.end, position(1, 5))
     sent.push(append(again, LARGE))
     assert.deepEqual(await unreadable(world, again), [0, 1, 2, 3, 4].slice(from))
     // Without a repair, the next startup reports the damage again.
     world.host.kill()
-    const third = found(await world.open(UNCACHED))
+    const third = existingLog(await world.open(UNCACHED))
     assert.deepEqual(third.damage, { from, to: 5 }, what)
     if (third.end.offset === 5) third.startEpoch(asLeaderEpoch(2))
     await repair(world, third, sent, 2)
     world.host.powerCut('lose')
-    const healed = found(await world.open(UNCACHED))
+    const healed = existingLog(await world.open(UNCACHED))
     assert.deepEqual(await world.read(healed), Buffer.concat(sent.slice(0, healed.end.offset)))
     assert.equal(healed.damage, undefined)
   }
@@ -160,7 +165,7 @@ for (const how of ['kill', 'cut'] as const) {
   test(`a repair is atomic, ${how} at any step`, async () => {
     let finished = 0
     for (let step = 0; finished === 0; step++) {
-      const world = new World(step)
+      const world = new StoreTestMachine(step)
       const { log, sent } = await damagedLog(world)
       await assert.rejects(readOne(world, log, 3), isCorrupt)
       const beside = append(log, LARGE)
@@ -177,7 +182,7 @@ for (const how of ['kill', 'cut'] as const) {
       world.host.onDiskStep = undefined
       if (world.host.alive) finished++
       world.host.powerCut('mix')
-      const again = found(await world.open(UNCACHED))
+      const again = existingLog(await world.open(UNCACHED))
       assert.ok(again.end.offset >= 6)
       const bad = await unreadable(world, again)
       if (done) assert.deepEqual(bad, [])
@@ -186,14 +191,14 @@ for (const how of ['kill', 'cut'] as const) {
       const all = Buffer.concat([...sent, beside].slice(0, again.end.offset))
       assert.deepEqual(await world.read(again), all, `step ${step}`)
       world.host.powerCut('lose')
-      const last = found(await world.open(UNCACHED))
+      const last = existingLog(await world.open(UNCACHED))
       assert.deepEqual(await world.read(last), all)
     }
   })
 }
 
 test('after damage, only batches that chain to the end of the segment are trusted', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(UNCACHED)
   const log = create(store)
   const first = append(log, LARGE)
@@ -208,7 +213,7 @@ test('after damage, only batches that chain to the end of the segment are truste
   world.host.kill()
   await flip(world, logFile(0), first.length + 100)
   world.host.kill()
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   await assert.rejects(readOne(world, again, 1), isCorrupt)
   assert.deepEqual(again.damage, { from: 1, to: 4 })
   await repair(world, again, [first, carrier, last])
@@ -225,7 +230,7 @@ function reCrc(batch: Uint8Array): Uint8Array {
 }
 
 test('damage is cleared for offsets that are removed from the log', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 3), isCorrupt)
   log.truncate(position(1, 3))
@@ -234,7 +239,7 @@ test('damage is cleared for offsets that are removed from the log', async () => 
   await world.pass(200)
   assert.deepEqual(await unreadable(world, log), [2])
   world.host.powerCut('lose')
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.deepEqual(again.end, position(1, 4))
   assert.deepEqual(await unreadable(world, again), [2])
   await repair(world, again, sent)
@@ -243,7 +248,7 @@ test('damage is cleared for offsets that are removed from the log', async () => 
 
 test('a truncation to either edge of the damage works, and damage below the log start is cleared', async () => {
   for (const at of [2, 4, 5]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { log, sent } = await damagedLog(world)
     await assert.rejects(readOne(world, log, 3), isCorrupt)
     log.truncate(position(1, at))
@@ -255,7 +260,7 @@ test('a truncation to either edge of the damage works, and damage below the log 
     log.advanceLogStart(asOffset(at))
     world.host.kill()
   }
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 3), isCorrupt)
   log.advanceLogStart(asOffset(4))
@@ -264,14 +269,14 @@ test('a truncation to either edge of the damage works, and damage below the log 
 
 test('a truncation that runs into undetected damage still finds its position', async () => {
   for (const at of [1, 2, 3, 4, 5]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { log, sent } = await damagedLog(world)
     log.truncate(position(1, at))
     log.startEpoch(asLeaderEpoch(2))
     const fresh = append(log, LARGE)
     await world.pass(200)
     world.host.powerCut('lose')
-    const again = found(await world.open(UNCACHED))
+    const again = existingLog(await world.open(UNCACHED))
     assert.deepEqual(again.end, position(2, at + 1))
     const bad = await unreadable(world, again)
     assert.deepEqual(
@@ -285,7 +290,7 @@ test('a truncation that runs into undetected damage still finds its position', a
 })
 
 test('a repair succeeds if the leader has the damaged range only from its log start offset', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
   log.advanceLogStart(asOffset(3))
@@ -294,12 +299,12 @@ test('a repair succeeds if the leader has the damaged range only from its log st
   await assert.rejects(world.do(log.repair(sent[4]!, summarizeBatches(sent[4]!))), /repair from 4/)
   assert.equal(await world.do(log.repair(bytes, summarizeBatches(bytes))), 4)
   world.host.powerCut('lose')
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.deepEqual(await world.read(again), Buffer.concat(sent.slice(3)))
 })
 
 test('a repair rejects batches that do not match the log or were not requested', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))), /nothing to repair/)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
@@ -318,7 +323,7 @@ test('a repair rejects batches that do not match the log or were not requested',
 })
 
 test('a log change during a repair restarts the repair', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
   assert.equal(await world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))), 3)
@@ -331,7 +336,7 @@ test('a log change during a repair restarts the repair', async () => {
 })
 
 test('several segments are repaired in sequence, but none on a full disk', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(UNCACHED)
   const log = create(store, 'a', ONE_BATCH_SEGMENTS)
   const sent = Array.from({ length: 4 }, () => append(log, LARGE))
@@ -340,7 +345,7 @@ test('several segments are repaired in sequence, but none on a full disk', async
   for (const base of [1, 2]) await world.do(world.env.disk.unlink(logFile(base)))
   world.host.kill()
   const reopened = await world.open(UNCACHED)
-  const again = found(reopened)
+  const again = existingLog(reopened)
   assert.deepEqual(again.damage, { from: 1, to: 2 })
   const { files } = world.host
   files.capacityBytes = files.usedBytes + 100
@@ -357,14 +362,14 @@ test('several segments are repaired in sequence, but none on a full disk', async
     (error) => error instanceof StoreError && error.code === 'closed',
   )
   world.host.kill()
-  const last = found(await world.open(UNCACHED))
+  const last = existingLog(await world.open(UNCACHED))
   assert.deepEqual(last.damage, { from: 2, to: 3 })
   await repair(world, last, sent)
   assert.deepEqual(await world.read(last), Buffer.concat(sent))
 })
 
 test('unreadable bytes count as damage, and can be repaired', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(UNCACHED)
   const log = create(store)
   const sent = Array.from({ length: 3 }, () => append(log, LARGE))
@@ -378,10 +383,10 @@ test('unreadable bytes count as damage, and can be repaired', async () => {
 })
 
 test('damage below the log start offset is ignored, and reads above it succeed', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
   log.advanceLogStart(asOffset(4))
-  const heard: Damage[] = []
+  const heard: DamagedRange[] = []
   log.onDamage((damage) => heard.push(damage))
   assert.deepEqual(await unreadable(world, log), [])
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(4)))
@@ -392,7 +397,7 @@ test('damage below the log start offset is ignored, and reads above it succeed',
 })
 
 test('a repair that brings back later records raises the timestamp of the segment', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await damagedLog(world)
   assert.deepEqual(await unreadable(world, log), [2, 3])
   await repair(world, log, sent.with(2, testBatch({ baseOffset: 2, epoch: 1, timestampMs: 9000 })), 1)

@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { findDamage } from './find-damage.ts'
 import { testBatch } from '../testing/batches.ts'
-import { World } from '../testing/world.ts'
+import { StoreTestMachine } from '../testing/world.ts'
 
 test('a segment whose recorded size differs from the size of its batches is damaged', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const batches = [0, 1, 2].map((baseOffset) => testBatch({ baseOffset, epoch: 1 }))
   const size = batches[0]!.length
   const file = await world.do(world.env.disk.open('/segment', 'create'))
@@ -28,7 +28,7 @@ test('a segment whose recorded size differs from the size of its batches is dama
 })
 
 test('a batch whose epoch contradicts the epoch table is damaged', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const batches = [1, 2, 1].map((epoch, baseOffset) => testBatch({ baseOffset, epoch }))
   const bytes = batches.reduce((sum, batch) => sum + batch.length, 0)
   const file = await world.do(world.env.disk.open('/segment', 'create'))

@@ -2,21 +2,21 @@
 // bit again, and recovery finds a missing file.
 
 import type { Offset } from '../../base/brand.ts'
-import type { AcceptedStarts } from '../log/accepted-starts.ts'
+import type { LogStartOffsets } from '../log/accepted-starts.ts'
 import type { SegmentDamage } from './find-damage.ts'
-import type { Damage } from '../store.ts'
+import type { DamagedRange } from '../store.ts'
 
 export class LogDamage {
   readonly #bySegment = new Map<Offset, SegmentDamage>()
   /** Damage entirely below the local start offset is not reported, but is still tracked, because file scans must skip it. */
-  readonly #starts: Pick<AcceptedStarts, 'localStart'>
-  readonly #listeners: ((damage: Damage) => void)[] = []
+  readonly #starts: Pick<LogStartOffsets, 'localStart'>
+  readonly #listeners: ((damage: DamagedRange) => void)[] = []
 
-  constructor(starts: Pick<AcceptedStarts, 'localStart'>) {
+  constructor(starts: Pick<LogStartOffsets, 'localStart'>) {
     this.#starts = starts
   }
 
-  onDamage(listener: (damage: Damage) => void): void {
+  onDamage(listener: (damage: DamagedRange) => void): void {
     this.#listeners.push(listener)
   }
 
@@ -75,7 +75,7 @@ export class LogDamage {
   }
 
   /** Whether the segment has damage above the local start offset. */
-  matters(segment: Offset): boolean {
+  hasLiveDamage(segment: Offset): boolean {
     const damage = this.#bySegment.get(segment)
     return damage !== undefined && damage.to > this.#starts.localStart
   }

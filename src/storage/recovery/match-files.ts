@@ -3,10 +3,10 @@
 
 import { Level } from '../../base/format-level.ts'
 import type { DirectoryEntry, Disk } from '../../env/disk.ts'
-import { isDiskError, unlinkIfThere } from '../files.ts'
+import { isDiskError, unlinkIfExists } from '../files.ts'
 import { findDamage, type SegmentDamage } from './find-damage.ts'
 import { trimOffsetIndex } from '../indexes/index-files.ts'
-import { listIfThere } from '../segments/log-files.ts'
+import { listIfExists } from '../segments/log-files.ts'
 import type { LogState, SegmentState } from '../journal/log-state.ts'
 import type { NodeState } from '../journal/node-state.ts'
 import type { StoreEnv } from '../options.ts'
@@ -15,7 +15,7 @@ import { isLogFile, parseSegmentFile, parseSwapFile, segmentFile } from '../segm
 const DIRECTORIES_AT_ONCE = 8
 
 /** Returns the missing ranges of each log, by incarnation. `level` is the directory's feature level. */
-export async function matchFiles(
+export async function reconcileSegmentFiles(
   env: StoreEnv,
   logsDirectory: string,
   state: NodeState,
@@ -63,14 +63,14 @@ async function matchLog(env: StoreEnv, path: string, log: LogState, level: numbe
     if (parsed === undefined) continue
     const segment = segments.get(parsed.base)
     if (segment === undefined) {
-      await unlinkIfThere(disk, `${path}/${name}`)
+      await unlinkIfExists(disk, `${path}/${name}`)
       continue
     }
     if (parsed.kind !== 'log') {
       // Delete indexes that can't be trusted. A wrong time entry would go unnoticed, and a rewritten segment's offset index may be
       // the old file's.
       const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
-      if (!isUsable) await unlinkIfThere(disk, `${path}/${name}`)
+      if (!isUsable) await unlinkIfExists(disk, `${path}/${name}`)
       continue
     }
     seen.add(parsed.base)
@@ -105,7 +105,7 @@ async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<Dir
       ({ baseOffset, revision }) => baseOffset === swap.base && revision === swap.revision,
     )
     if (counts) await disk.rename(`${path}/${name}`, segmentFile(path, swap.base, 'log'))
-    else await unlinkIfThere(disk, `${path}/${name}`)
+    else await unlinkIfExists(disk, `${path}/${name}`)
   }
   if (log.segments.some(({ revision }) => revision > 0)) await disk.syncDirectory(path)
   return entries.some(({ name }) => parseSwapFile(name) !== undefined) ? disk.list(path) : entries
@@ -150,8 +150,8 @@ function isDroppedLog(folder: string, live: ReadonlyMap<string, LogState>): bool
 
 /** Returns false if the folder can't be removed because it holds other files than a log's. */
 async function removeFolder(disk: Disk, path: string): Promise<boolean> {
-  for (const name of (await listIfThere(disk, path)) ?? []) {
-    if (isLogFile(name)) await unlinkIfThere(disk, `${path}/${name}`)
+  for (const name of (await listIfExists(disk, path)) ?? []) {
+    if (isLogFile(name)) await unlinkIfExists(disk, `${path}/${name}`)
   }
   try {
     await disk.removeDirectory(path)

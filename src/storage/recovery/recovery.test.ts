@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { decodeCheckpoint } from '../journal/checkpoint.ts'
 import { readWholeFile } from '../files.ts'
-import { decodeSlotHead, type SlotHead } from '../journal/journal-frame.ts'
+import { decodeSlotHeader, type SlotHeader } from '../journal/journal-frame.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import { StoreError } from '../store.ts'
-import { append, create, DIRECTORY, found, World } from '../testing/world.ts'
+import { append, create, DIRECTORY, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const OPTIONS: Partial<OpenStoreOptions> = {
   journalFileBytes: 4096,
@@ -16,24 +16,24 @@ const OPTIONS: Partial<OpenStoreOptions> = {
   journalBytesMax: 32 * 1024,
 }
 
-async function journalHeads(world: World): Promise<Map<string, SlotHead>> {
+async function journalHeads(world: StoreTestMachine): Promise<Map<string, SlotHeader>> {
   const { disk } = world.env
-  const heads = new Map<string, SlotHead>()
+  const heads = new Map<string, SlotHeader>()
   for (const { name } of await world.do(disk.list(`${DIRECTORY}/journal`))) {
     const path = `${DIRECTORY}/journal/${name}`
-    const head = decodeSlotHead(await world.do(readWholeFile(disk, path)))
+    const head = decodeSlotHeader(await world.do(readWholeFile(disk, path)))
     if (head !== undefined) heads.set(path, head)
   }
   return heads
 }
 
 test('recovery rewrites the last frame and fsyncs exactly the files that it read before doing anything else', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(OPTIONS)
   const log = create(store)
   // Write enough votes that files are recycled, and one of them is not reused.
   let needed: string[] = []
-  let heads = new Map<string, SlotHead>()
+  let heads = new Map<string, SlotHeader>()
   for (let votes = 0; needed.length < 2 || needed.length === heads.size; votes++) {
     assert.ok(votes < 2000, 'no file is recycled')
     log.saveHardState({ term: log.hardState.term + 1, votedFor: undefined, suspect: false })
@@ -47,7 +47,7 @@ test('recovery rewrites the last frame and fsyncs exactly the files that it read
       .map(([path]) => path)
   }
   world.host.kill()
-  const again = found(await world.open(OPTIONS))
+  const again = existingLog(await world.open(OPTIONS))
   assert.equal(again.hardState.term, log.hardState.term)
   const { calls } = world.disk
   const end = calls.findIndex(({ path }) => path === `${DIRECTORY}/checkpoint.tmp`)
@@ -62,7 +62,7 @@ test('recovery rewrites the last frame and fsyncs exactly the files that it read
 })
 
 test('nothing is relied on before the last frame has been written again', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open(OPTIONS)
   create(store)
   await world.do(store.flush())
@@ -75,14 +75,14 @@ test('nothing is relied on before the last frame has been written again', async 
 })
 
 test('recovery verifies a tail that an earlier run left in the journal', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const options = { ...OPTIONS, idleWritebackMs: 1_000_000 }
   const store = await world.open(options)
   const bytes = append(create(store))
   await world.do(store.flush())
   world.host.kill()
   const second = await world.open(options)
-  assert.deepEqual(await world.read(found(second)), Buffer.from(bytes))
+  assert.deepEqual(await world.read(existingLog(second)), Buffer.from(bytes))
   world.host.kill()
   const path = `${DIRECTORY}/journal/000001.journal`
   const journal = Buffer.from(await world.do(readWholeFile(world.env.disk, path)))
@@ -95,7 +95,7 @@ test('recovery verifies a tail that an earlier run left in the journal', async (
 })
 
 test('a short segment is not padded, so that the next startup detects it too', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   append(create(store), 3000)
   await world.do(store.close())
@@ -105,7 +105,7 @@ test('a short segment is not padded, so that the next startup detects it too', a
   await world.do(file.truncate(2000))
   world.host.kill()
   for (let start = 0; start < 3; start++) {
-    const log = found(await world.open())
+    const log = existingLog(await world.open())
     const request = { from: asOffset(0), below: log.end.offset, maxBytes: 1 }
     assert.throws(
       () => log.read(request),

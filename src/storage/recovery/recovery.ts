@@ -10,8 +10,8 @@
 // 4. Start the new generation with a checkpoint of that state. Tails stay in the old journal files. The files that the checkpoint
 //    does not need may be reused only once it is durable.
 
-import type { Identity } from '../directory/identity.ts'
-import type { LevelAge } from '../directory/level-age.ts'
+import type { DirectoryIdentity } from '../directory/identity.ts'
+import type { FeatureLevelAge } from '../directory/level-age.ts'
 import type { ReplacedDirectories } from '../directory/replaced-directories.ts'
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../env/disk.ts'
@@ -21,16 +21,16 @@ import { logsInJournal } from './damaged-logs.ts'
 import { isDiskError } from '../files.ts'
 import { loadTails } from '../journal/journal-blobs.ts'
 import {
-  decodeSlotHead,
+  decodeSlotHeader,
   sameGeneration,
-  SLOT_HEAD_BYTES,
-  type Generation,
-  type SlotHead,
+  SLOT_HEADER_BYTES,
+  type JournalGeneration,
+  type SlotHeader,
 } from '../journal/journal-frame.ts'
-import { replayJournal, type ReadFrame } from '../journal/journal-reader.ts'
+import { replayJournal, type ReplayedFrame } from '../journal/journal-reader.ts'
 import { JournalSlots } from '../journal/journal-slots.ts'
 import type { SegmentDamage } from './find-damage.ts'
-import { matchFiles } from './match-files.ts'
+import { reconcileSegmentFiles } from './match-files.ts'
 import type { NodeState } from '../journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from '../options.ts'
 import { storedPiece } from '../cache/piece.ts'
@@ -41,11 +41,11 @@ const SPARES_MIN = 2
 const SECTOR_BYTES = 512
 const READS_PER_FILE = 16
 
-export interface Recovered {
+export interface RecoveryResult {
   readonly state: NodeState
-  readonly generation: Generation
+  readonly generation: JournalGeneration
   /** The generation of the previous run. */
-  readonly previous: Generation
+  readonly previous: JournalGeneration
   readonly nextLsn: number
   readonly slots: JournalSlots
   /** The ranges missing from segment files, by log incarnation. */
@@ -56,15 +56,15 @@ interface FoundSlot {
   readonly name: string
   readonly file: DiskFile
   readonly bytes: number
-  readonly head: SlotHead | undefined
+  readonly head: SlotHeader | undefined
   /** True if the file's first sector is still all zeros. */
   readonly unused: boolean
 }
 
 /** `level` is the directory's feature level. */
-export async function recover(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
+export async function recover(env: StoreEnv, options: StoreOptions, level: number): Promise<RecoveryResult> {
   try {
-    return await recoverWhole(env, options, level)
+    return await runRecovery(env, options, level)
   } catch (error) {
     if (!(error instanceof JournalDamage)) throw error
     const logs = await logsInJournal(env.disk, `${options.directory}/journal`, error.logs)
@@ -72,25 +72,25 @@ export async function recover(env: StoreEnv, options: StoreOptions, level: numbe
   }
 }
 
-async function recoverWhole(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
+async function runRecovery(env: StoreEnv, options: StoreOptions, level: number): Promise<RecoveryResult> {
   const { disk } = env
   const { directory } = options
   const journal = `${directory}/journal`
   for (const path of [directory, journal]) await disk.syncDirectory(path)
-  const checkpoint = await refusing(`${directory}/checkpoint`, undefined, () => readCheckpoint(disk, directory))
+  const checkpoint = await asJournalDamage(`${directory}/checkpoint`, undefined, () => readCheckpoint(disk, directory))
   if (checkpoint === undefined) throw new JournalDamage(`${directory} has no checkpoint`, [])
   const { state, cursor } = checkpoint
-  const found = await refusing(journal, state, () => findSlots(env, journal))
+  const found = await asJournalDamage(journal, state, () => findSlots(env, journal))
   const neededBefore = state.neededSequences()
-  const { nextLsn, last } = await refusing(journal, state, () => replay(checkpoint, found, options))
+  const { nextLsn, last } = await asJournalDamage(journal, state, () => replay(checkpoint, found, options))
   if (last !== undefined) await rewrite(last, found)
   const needed = state.neededSequences()
   for (const slot of found) {
     const used = slot.head !== undefined && (isOfCursor(slot.head, checkpoint) || needed.has(slot.head.sequence))
     if (used) await slot.file.sync()
   }
-  await refusing(journal, state, () => loadTails([...state.logs.values()], found))
-  const damaged = await matchFiles(env, `${directory}/logs`, state, level)
+  await asJournalDamage(journal, state, () => loadTails([...state.logs.values()], found))
+  const damaged = await reconcileSegmentFiles(env, `${directory}/logs`, state, level)
   const slots = new JournalSlots(disk, journal, {
     fileBytes: options.journalFileBytes,
     firstFileBytes: options.journalFirstFileBytes,
@@ -122,7 +122,7 @@ async function recoverWhole(env: StoreEnv, options: StoreOptions, level: number)
  * Turns format errors in `body` into JournalDamage, which stops the startup because anything may be lost. `known` is the state read
  * so far.
  */
-async function refusing<T>(what: string, known: NodeState | undefined, body: () => Promise<T>): Promise<T> {
+async function asJournalDamage<T>(what: string, known: NodeState | undefined, body: () => Promise<T>): Promise<T> {
   try {
     return await body()
   } catch (error) {
@@ -147,7 +147,7 @@ async function findSlots(env: StoreEnv, journal: string): Promise<FoundSlot[]> {
     const sector = new Uint8Array(SECTOR_BYTES)
     const read = await file.read(sector, 0)
     const bytes = await file.size()
-    const head = decodeSlotHead(sector.subarray(0, read))
+    const head = decodeSlotHeader(sector.subarray(0, read))
     found.push({ name, file, bytes, head, unused: sector.every((byte) => byte === 0) })
   }
   return found
@@ -157,9 +157,9 @@ async function replay(
   checkpoint: Checkpoint,
   found: readonly FoundSlot[],
   { journalFileBytes }: StoreOptions,
-): Promise<{ readonly nextLsn: number; readonly last: ReadFrame | undefined }> {
+): Promise<{ readonly nextLsn: number; readonly last: ReplayedFrame | undefined }> {
   const { state, cursor } = checkpoint
-  const apply = (frame: ReadFrame): void => {
+  const apply = (frame: ReplayedFrame): void => {
     for (const { record, place } of frame.records) {
       if (place === undefined || (record.type !== 'append' && record.type !== 'copy')) {
         state.apply(record)
@@ -173,16 +173,16 @@ async function replay(
 }
 
 /** Rewrites the frame in place. A file's first frame is rewritten with the file header, because the two were written together. */
-async function rewrite(frame: ReadFrame, found: readonly FoundSlot[]): Promise<void> {
+async function rewrite(frame: ReplayedFrame, found: readonly FoundSlot[]): Promise<void> {
   const slot = found.find(({ head }) => head?.sequence === frame.sequence)
   assert(slot !== undefined, 'the file of a frame just read')
-  const from = frame.position === SLOT_HEAD_BYTES ? 0 : frame.position
+  const from = frame.position === SLOT_HEADER_BYTES ? 0 : frame.position
   const bytes = new Uint8Array(frame.nextPosition - from)
   await slot.file.read(bytes, from)
   await slot.file.write([bytes], from)
 }
 
-function isOfCursor(head: SlotHead, { cursor }: Checkpoint): boolean {
+function isOfCursor(head: SlotHeader, { cursor }: Checkpoint): boolean {
   return sameGeneration(head.generation, cursor.generation) && head.sequence >= cursor.sequence
 }
 
@@ -214,7 +214,7 @@ async function openGeneration(
   slots: JournalSlots,
   start: {
     readonly state: NodeState
-    readonly generation: Generation
+    readonly generation: JournalGeneration
     readonly nextLsn: number
     readonly nextSequence: number
     /** The names of the journal files that the previous checkpoint does not need either. */
@@ -222,7 +222,7 @@ async function openGeneration(
   },
 ): Promise<void> {
   const { state, generation, nextLsn, nextSequence } = start
-  const cursor = { generation, nextLsn, previousCrc: 0, sequence: nextSequence - 1, position: SLOT_HEAD_BYTES }
+  const cursor = { generation, nextLsn, previousCrc: 0, sequence: nextSequence - 1, position: SLOT_HEADER_BYTES }
   const bytes = encodeCheckpoint({ cursor, state })
   for (;;) {
     try {
@@ -251,10 +251,10 @@ async function addSpares(env: StoreEnv, slots: JournalSlots): Promise<void> {
 
 /** Everything that opening a data directory found or created. */
 export interface OpenedDirectory {
-  readonly identity: Identity
+  readonly identity: DirectoryIdentity
   readonly replacedDirectories: ReplacedDirectories
-  readonly recovered: Recovered
-  readonly levelAge: LevelAge
+  readonly recovered: RecoveryResult
+  readonly levelAge: FeatureLevelAge
   readonly suspect: boolean
   readonly space: FileSystemSpace
   readonly lock: { release(): Promise<void> }

@@ -6,7 +6,7 @@ import { asLogId, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { Store, StoredLog } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
-import { append, create, found, World } from '../testing/world.ts'
+import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
@@ -19,7 +19,7 @@ const WAYS: Readonly<Record<string, (store: Store, log: StoredLog) => void>> = {
 
 for (const [what, happens] of Object.entries(WAYS)) {
   test(`a repair leaves nothing behind if ${what}`, async () => {
-    const world = new World()
+    const world = new StoreTestMachine()
     const first = await world.open({ tailCacheBytes: 1 })
     const created = create(first)
     const sent = Array.from({ length: 6 }, () => append(created, LARGE))
@@ -29,7 +29,7 @@ for (const [what, happens] of Object.entries(WAYS)) {
     await world.do(file.write([new Uint8Array(LARGE)], sent[0]!.length + 500))
     await world.do(file.close())
     const store = await world.open({ tailCacheBytes: 1 })
-    const log = found(store)
+    const log = existingLog(store)
     const request = { from: asOffset(1), below: log.end.offset, maxBytes: 1 }
     await assert.rejects(world.do((async () => log.read(request))()))
     assert.deepEqual(log.damage, { from: 1, to: 3 })

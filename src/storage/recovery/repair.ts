@@ -26,7 +26,7 @@ interface Job {
   maxTimestampMs: number
 }
 
-export class Repairs {
+export class SegmentRepairs {
   readonly #disk: Disk
   readonly #ensureDirectory: (directory: string) => Promise<void>
   readonly #admit: (bytes: number) => void

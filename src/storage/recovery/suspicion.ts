@@ -5,7 +5,7 @@
 
 import { crc32c } from '../../base/crc32c.ts'
 import { CHECKPOINT_FILE } from '../journal/checkpoint.ts'
-import { isDiskError, readFileIfThere, unlinkIfThere, writeFileWhole } from '../files.ts'
+import { isDiskError, readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
 import { formatEmpty } from '../directory/format.ts'
 import type { StoreEnv } from '../options.ts'
 import { StoreError } from '../store.ts'
@@ -26,19 +26,19 @@ export async function isSuspect(env: StoreEnv, directory: string): Promise<boole
 }
 
 /** Empties the directory and marks it as suspect. Durable when it resolves. */
-export async function beginAnew(env: StoreEnv, directory: string, damage: string): Promise<void> {
+export async function resetAsSuspect(env: StoreEnv, directory: string, damage: string): Promise<void> {
   await writeStage(env, directory, 'setting-aside')
   await setAside(env, directory, damage)
 }
 
 /** Marks a new directory that replaces a lost one, so that all of its replicas are suspect. Durable when it resolves. */
-export function beginAsSuspect(env: StoreEnv, directory: string): Promise<void> {
+export function markDirectorySuspect(env: StoreEnv, directory: string): Promise<void> {
   return writeStage(env, directory, 'begun')
 }
 
 /** Durably removes the suspect marker. Call it once every Raft group that had a replica here has one again. */
-export async function endSuspicion(env: Pick<StoreEnv, 'disk'>, directory: string): Promise<void> {
-  await unlinkIfThere(env.disk, `${directory}/${SUSPECT_FILE}`)
+export async function clearSuspectMarker(env: Pick<StoreEnv, 'disk'>, directory: string): Promise<void> {
+  await unlinkIfExists(env.disk, `${directory}/${SUSPECT_FILE}`)
   await env.disk.syncDirectory(directory)
 }
 
@@ -71,7 +71,7 @@ async function setAside(env: StoreEnv, directory: string, damage?: string): Prom
 
 async function readStage({ disk }: StoreEnv, directory: string): Promise<Stage | undefined> {
   const path = `${directory}/${SUSPECT_FILE}`
-  const bytes = await readFileIfThere(disk, path)
+  const bytes = await readFileIfExists(disk, path)
   if (bytes === undefined) return undefined
   const text = new TextDecoder().decode(bytes)
   for (const stage of ['setting-aside', 'begun'] as const) if (text === textOf(stage)) return stage
@@ -81,7 +81,7 @@ async function readStage({ disk }: StoreEnv, directory: string): Promise<Stage |
 }
 
 function writeStage({ disk }: StoreEnv, directory: string, stage: Stage): Promise<void> {
-  return writeFileWhole(disk, directory, SUSPECT_FILE, new TextEncoder().encode(textOf(stage)))
+  return writeFileAtomically(disk, directory, SUSPECT_FILE, new TextEncoder().encode(textOf(stage)))
 }
 
 function textOf(stage: Stage): string {

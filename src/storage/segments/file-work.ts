@@ -6,11 +6,11 @@
 // - no file is written before the journal is durable up to `barrierLsn` (law R3).
 
 import type { Offset } from '../../base/brand.ts'
-import type { Mark, ReplaceOp } from '../log/log-op.ts'
+import type { DurableMark, ReplaceOp } from '../log/log-op.ts'
 import type { Extent } from './segment-writer.ts'
 
 /** The file changes that journaled records require. */
-export interface Cleanup {
+export interface PendingFileChanges {
   /** The base offsets of the segments to delete. */
   readonly remove: Set<Offset>
   /** The base offset of the segment to truncate. */
@@ -19,13 +19,13 @@ export interface Cleanup {
 }
 
 /** Segment writes that are fsynced, and whose extent records are not journaled yet. */
-export interface Written {
+export interface UnjournaledExtents {
   readonly extents: readonly Extent[]
   /** The last append of a direct write; undefined for a writeback. */
-  readonly mark: Mark | undefined
+  readonly mark: DurableMark | undefined
 }
 
-export class FileWork {
+export class SegmentFileWork {
   #isBusy = false
   #isDirect = false
   #isJournalOnly = false
@@ -33,9 +33,9 @@ export class FileWork {
   #isRollWanted = false
   #barrierLsn = 0
   #revision = 0
-  #written: Written | undefined
+  #written: UnjournaledExtents | undefined
   #afterExtents: (() => void)[] | undefined
-  #cleanup: Cleanup | undefined
+  #cleanup: PendingFileChanges | undefined
   #swap: { readonly base: Offset; readonly done: PromiseWithResolvers<void> } | undefined
 
   get isBusy(): boolean {
@@ -51,13 +51,13 @@ export class FileWork {
     this.#isDirect = kind === 'direct'
   }
 
-  endTask(written: Written | undefined): void {
+  endTask(written: UnjournaledExtents | undefined): void {
     this.#isBusy = false
     this.#isDirect = false
     if (written !== undefined) this.#written = written
   }
 
-  get written(): Written | undefined {
+  get written(): UnjournaledExtents | undefined {
     return this.#written
   }
 
@@ -142,7 +142,7 @@ export class FileWork {
     this.#swap = { base, done: Promise.withResolvers() }
   }
 
-  takeCleanup(): Cleanup | undefined {
+  takeCleanup(): PendingFileChanges | undefined {
     const cleanup = this.#cleanup
     this.#cleanup = undefined
     return cleanup
@@ -162,7 +162,7 @@ export class FileWork {
     this.#swap = undefined
   }
 
-  #planned(): Cleanup {
+  #planned(): PendingFileChanges {
     return (this.#cleanup ??= { remove: new Set(), cut: undefined, swap: undefined })
   }
 }

@@ -11,9 +11,9 @@ import { IndexStore } from '../indexes/index-store.ts'
 import { STORE_DEFAULTS } from '../options.ts'
 import { Log } from '../log/log.ts'
 import { LogFiles } from './log-files.ts'
-import { LogReads } from '../log/log-reads.ts'
+import { LogReadPath } from '../log/log-reads.ts'
 import { LogState, type SegmentState } from '../journal/log-state.ts'
-import { NextReads } from '../cache/next-reads.ts'
+import { ReadAheadCache } from '../cache/next-reads.ts'
 import { NodeState } from '../journal/node-state.ts'
 import { SegmentReader } from './segment-reader.ts'
 import { SegmentWriter } from './segment-writer.ts'
@@ -21,10 +21,10 @@ import { SnapshotFiles } from '../log/snapshots.ts'
 import { LogTail } from '../cache/log-tail.ts'
 import { TailCache } from '../cache/tail-cache.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
-import { World } from '../testing/world.ts'
+import { StoreTestMachine } from '../testing/world.ts'
 
 /** A log with one segment of one batch, whose index is in memory. */
-async function oneSegment(world: World) {
+async function oneSegment(world: StoreTestMachine) {
   const { disk, host, log: logger } = world.env
   const path = '/logs/a'
   await world.do(disk.makeDirectory(path))
@@ -70,7 +70,7 @@ async function oneSegment(world: World) {
     path,
     priority: 'records',
     tail: new LogTail(new TailCache(0)),
-    reads: new LogReads(reader, new NextReads(world.env.timers, Infinity)),
+    reads: new LogReadPath(reader, new ReadAheadCache(world.env.timers, Infinity)),
     snapshots: (owner, directory) => new SnapshotFiles({ disk, logger, log: owner, directory, ready }),
     txnIndex: new TxnIndexFiles({ disk, logger, ready, host: world.env.host, directory: path, mayExist: false }),
     created: true,
@@ -98,7 +98,7 @@ test('an index counts as complete unless its segment grew or the log was truncat
     [(log) => log.restartReads(), false],
   ]
   for (const [meanwhile, whole] of cases) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { log, logFiles, segment } = await oneSegment(world)
     world.disk.holds = ({ operation }) => operation === 'syncDirectory'
     const { bytes } = segment

@@ -6,19 +6,19 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Host, Logger } from '../../env/env.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
-import { isDiskError, unlinkIfThere } from '../files.ts'
+import { isDiskError, unlinkIfExists } from '../files.ts'
 import type { FileCache } from './file-cache.ts'
-import type { Cleanup, Written } from './file-work.ts'
+import type { PendingFileChanges, UnjournaledExtents } from './file-work.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
 import type { Log } from '../log/log.ts'
 import type { AppendOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
-import { indexed } from '../log/log-reads.ts'
+import { indexedSegmentOf } from '../log/log-reads.ts'
 import type { NodeState } from '../journal/node-state.ts'
-import { adjoined, type Piece } from '../cache/piece.ts'
+import { coalescedViews, type Piece } from '../cache/piece.ts'
 import { StoreError } from '../store.ts'
 import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
 import type { SegmentReader } from './segment-reader.ts'
-import { extentOf, planParts, type SegmentPart, type SegmentWriter, type Extent } from './segment-writer.ts'
+import { extentOf, planSegmentWrites, type SegmentWrite, type SegmentWriter, type Extent } from './segment-writer.ts'
 
 export interface LogFilesHooks {
   wake(log: Log): void
@@ -107,7 +107,7 @@ export class LogFiles {
     if (segment === undefined || !log.files.beginResolvingCut()) return
     void this.#run(async () => {
       const end = segment.endOffset
-      const found = await this.#reader.positionOf(indexed(log, segment), { offset, end })
+      const found = await this.#reader.positionOf(indexedSegmentOf(log, segment), { offset, end })
       op.keptBytes = found.position
       if (found.damage !== undefined) log.damages.report(found.damage, log.cleanBelow)
       log.files.endResolvingCut()
@@ -119,7 +119,7 @@ export class LogFiles {
    * Applies a durable truncation, log start change or drop to the files. `otherWrites` resolves once no snapshot or aborted index is
    * being written to the log's folder. Such a write would fail if the folder were removed under it, or would leave the folder behind.
    */
-  mayFollow(log: Log, otherWrites: () => Promise<unknown>): void {
+  applyDurableChanges(log: Log, otherWrites: () => Promise<unknown>): void {
     if (!this.#state.logs.has(log.incarnation)) {
       void this.#run(async () => {
         await otherWrites()
@@ -140,7 +140,7 @@ export class LogFiles {
   async #removeFolder(directory: string): Promise<void> {
     const path = `${this.#logsDirectory}/${directory}`
     this.#writer.forgetDirectory(path)
-    const names = await listIfThere(this.#disk, path)
+    const names = await listIfExists(this.#disk, path)
     if (names === undefined) return
     for (const name of names.filter(isLogFile)) {
       const segment = parseSegmentFile(name)
@@ -160,7 +160,7 @@ export class LogFiles {
     const last = log.state.segments.at(-1)
     // A damaged segment takes no more appends, so that it stays unchanged until it is repaired.
     const open = last !== undefined && last.rolled !== true && log.damages.ofSegment(last.baseOffset) === undefined
-    const parts = planParts(open ? last : undefined, pieces, log.config)
+    const parts = planSegmentWrites(open ? last : undefined, pieces, log.config)
     for (const { segment, position } of parts) {
       // Law R3: a write begins where the recorded bytes end. A new segment's file is emptied first.
       const isPastEnd =
@@ -173,7 +173,7 @@ export class LogFiles {
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error
       this.#hooks.noteFull()
-      await this.#writer.takeBack(log.path, parts)
+      await this.#writer.truncateFailedWrite(log.path, parts)
       return undefined
     }
     this.syncs += parts.length
@@ -181,8 +181,8 @@ export class LogFiles {
       this.#hooks.wrote(part.bytes)
       // Use loops, because `flatMap` is many times slower.
       const batches = []
-      for (const data of adjoined(part.pieces)) for (const batch of summarizeBatches(data)) batches.push(batch)
-      const segment = indexed(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
+      for (const data of coalescedViews(part.pieces)) for (const batch of summarizeBatches(data)) batches.push(batch)
+      const segment = indexedSegmentOf(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
       if (this.#indexes.onWritten(segment, part.position, batches)) {
         void this.#run(() => this.#indexing(segment, () => this.#indexes.catchUp(segment)))
       }
@@ -191,7 +191,7 @@ export class LogFiles {
     return parts.map(extentOf)
   }
 
-  #sealRolled(log: Log, parts: readonly SegmentPart[]): void {
+  #sealRolled(log: Log, parts: readonly SegmentWrite[]): void {
     const last = log.state.segments.at(-1)
     const ends = new Map<Offset, number>()
     if (last !== undefined) ends.set(last.baseOffset, last.bytes)
@@ -210,7 +210,7 @@ export class LogFiles {
   ): Promise<void> {
     const { truncations } = log
     const { base, bytes, scan } = seal
-    const wanted = indexed(log, { baseOffset: base, bytes })
+    const wanted = indexedSegmentOf(log, { baseOffset: base, bytes })
     await this.#indexing(wanted, async () => {
       if (!(await this.#indexes.seal(wanted, { scan }))) return
       // Wait for the extents: the seal can finish before they are journaled, and only they tell the log's state where the segment ends.
@@ -233,7 +233,7 @@ export class LogFiles {
     }
   }
 
-  async #cleanUp(log: Log, { remove, cut, swap }: Cleanup): Promise<undefined> {
+  async #cleanUp(log: Log, { remove, cut, swap }: PendingFileChanges): Promise<undefined> {
     if (swap !== undefined) await this.#swap(log, swap)
     const live = new Set(log.state.segments.map(({ baseOffset }) => baseOffset))
     for (const base of remove) {
@@ -254,7 +254,7 @@ export class LogFiles {
   /** Closes the file both before and after unlinking it, because a concurrent reader may reopen it, which would pin its disk space. */
   async #removeFile(path: string): Promise<void> {
     await this.#files.forget(path)
-    await unlinkIfThere(this.#disk, path)
+    await unlinkIfExists(this.#disk, path)
     await this.#files.forget(path)
   }
 
@@ -279,7 +279,7 @@ export class LogFiles {
   }
 
   /** Runs `body` with exclusive access to the log's files, and wakes the log afterwards. */
-  #task(log: Log, kind: 'direct' | 'background', body: () => Promise<Written | undefined>): Promise<void> {
+  #task(log: Log, kind: 'direct' | 'background', body: () => Promise<UnjournaledExtents | undefined>): Promise<void> {
     log.files.beginTask(kind)
     return this.#run(async () => {
       log.files.endTask(await body())
@@ -297,7 +297,7 @@ export class LogFiles {
   }
 }
 
-export async function listIfThere(disk: Disk, path: string): Promise<string[] | undefined> {
+export async function listIfExists(disk: Disk, path: string): Promise<string[] | undefined> {
   try {
     return (await disk.list(path)).map((entry) => entry.name)
   } catch (error) {

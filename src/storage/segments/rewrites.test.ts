@@ -8,7 +8,7 @@ import { baseOffsetAt, lastOffsetAt, summarizeBatches } from '../../records/batc
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import { StoreError, type SegmentRewriter, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, found, position, World } from '../testing/world.ts'
+import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const ONE_BATCH_SEGMENTS = { ...SMALL_LOG, segmentBytes: 100 }
@@ -19,7 +19,7 @@ const filler = (from: number, last: number, epoch = 1): Uint8Array =>
 
 const range = (from: number, to: number) => ({ from: asOffset(from), to: asOffset(to) })
 
-async function sixSegments(world: World): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
+async function sixSegments(world: StoreTestMachine): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
   const log = create(store, 'a', ONE_BATCH_SEGMENTS)
   const sent = Array.from({ length: 6 }, () => append(log, LARGE))
@@ -27,7 +27,7 @@ async function sixSegments(world: World): Promise<{ store: Store; log: StoredLog
   return { store, log, sent }
 }
 
-async function begun(world: World, log: StoredLog, from: number, to: number): Promise<SegmentRewriter> {
+async function begun(world: StoreTestMachine, log: StoredLog, from: number, to: number): Promise<SegmentRewriter> {
   const rewriter = await world.do(log.rewriteSegments(range(from, to)))
   assert.ok(rewriter !== undefined)
   return rewriter
@@ -36,7 +36,7 @@ async function begun(world: World, log: StoredLog, from: number, to: number): Pr
 const bases = (log: StoredLog): number[] => log.segments().map(({ baseOffset }) => baseOffset)
 
 test('several sealed segments are durably merged into one while reads continue', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await sixSegments(world)
   const rewriter = await begun(world, log, 1, 4)
   await world.do(rewriter.write(filler(1, 1)))
@@ -54,14 +54,14 @@ test('several sealed segments are durably merged into one while reads continue',
   assert.equal(log.tombstonesRemovedBelow, 4)
   world.host.powerCut('lose')
   const reopened = await world.open(UNCACHED)
-  const again = found(reopened)
+  const again = existingLog(reopened)
   assert.deepEqual(bases(again), [0, 1, 4, 5])
   assert.deepEqual(await world.read(again), all)
   assert.equal(again.tombstonesRemovedBelow, 4)
   // Also recover from the checkpoint.
   await world.do(reopened.close())
   world.host.kill()
-  assert.equal(found(await world.open()).tombstonesRemovedBelow, 4)
+  assert.equal(existingLog(await world.open()).tombstonesRemovedBelow, 4)
   const names = world.host.files.files().map(({ path }) => path)
   assert.deepEqual(
     names.filter((path) => path.endsWith('.log')).map((path) => Number(path.slice(-6, -4))),
@@ -76,7 +76,7 @@ for (const how of ['kill', 'cut'] as const) {
   test(`a rewrite is atomic, ${how} at any step`, async () => {
     let finished = 0
     for (let step = 0; finished === 0; step++) {
-      const world = new World(step)
+      const world = new StoreTestMachine(step)
       const { log, sent } = await sixSegments(world)
       let taken = 0
       world.host.onDiskStep = () => {
@@ -99,7 +99,7 @@ for (const how of ['kill', 'cut'] as const) {
       if (world.host.alive) finished++
       world.host.powerCut('mix')
       for (let start = 0; start < 2; start++) {
-        const again = found(await world.open(UNCACHED))
+        const again = existingLog(await world.open(UNCACHED))
         const counts = bases(again)[1] === 3
         if (done) assert.ok(counts)
         assert.equal(again.tombstonesRemovedBelow, counts ? 2 : 0)
@@ -114,7 +114,7 @@ for (const how of ['kill', 'cut'] as const) {
 }
 
 test('a rewrite of an active, unaligned or damaged range is rejected', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log } = await sixSegments(world)
   for (const [from, to] of [
     [0, 6],
@@ -128,13 +128,13 @@ test('a rewrite of an active, unaligned or damaged range is rejected', async () 
   world.host.kill()
   await world.do(world.env.disk.unlink('/data/logs/a.1/00000000000000000002.log'))
   world.host.kill()
-  const again = found(await world.open(UNCACHED))
+  const again = existingLog(await world.open(UNCACHED))
   assert.equal(await world.do(again.rewriteSegments(range(1, 3))), undefined)
   assert.ok((await world.do(again.rewriteSegments(range(3, 5)))) !== undefined)
 })
 
 test('segments that are not durable yet are not rewritten', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log } = await sixSegments(world)
   log.truncate(position(1, 4))
   assert.equal(await world.do(log.rewriteSegments(range(0, 4))), undefined)
@@ -142,7 +142,7 @@ test('segments that are not durable yet are not rewritten', async () => {
 
 test('a rewrite has no effect if its segments changed meanwhile', async () => {
   for (const change of ['truncate', 'log-start', 'install', 'rewrite', 'drop'] as const) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { store, log, sent } = await sixSegments(world)
     const rewriter = await begun(world, log, 1, 4)
     await world.do(rewriter.write(filler(1, 3)))
@@ -176,13 +176,13 @@ test('a rewrite has no effect if its segments changed meanwhile', async () => {
     }[change]
     assert.deepEqual(await world.read(log), Buffer.concat(expected))
     world.host.powerCut('lose')
-    assert.deepEqual(await world.read(found(await world.open())), Buffer.concat(expected))
+    assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(expected))
   }
 })
 
 test('a truncation right after a rewrite finds its position in the new file', async () => {
   for (const together of [true, false]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const { log, sent } = await sixSegments(world)
     const rewriter = await begun(world, log, 0, 4)
     await world.do(rewriter.write(Buffer.concat([filler(0, 1), ...sent.slice(2, 4)])))
@@ -197,12 +197,12 @@ test('a truncation right after a rewrite finds its position in the new file', as
     const head = bytes.length < 2 * LARGE ? filler(0, 1) : Buffer.concat(sent.slice(0, 2))
     assert.deepEqual(bytes, Buffer.concat([head, sent[2]!, fresh]))
     world.host.powerCut('lose')
-    assert.deepEqual(await world.read(found(await world.open())), bytes)
+    assert.deepEqual(await world.read(existingLog(await world.open())), bytes)
   }
 })
 
 test('a read from inside a filler returns a filler that starts there, for a follower that ends there', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await sixSegments(world)
   const rewriter = await begun(world, log, 0, 4)
   await world.do(rewriter.write(Buffer.concat([filler(0, 2), sent[3]!])))
@@ -214,7 +214,7 @@ test('a read from inside a filler returns a filler that starts there, for a foll
     assert.deepEqual([baseOffsetAt(bytes, 0), lastOffsetAt(bytes, 0)], [from, 2])
     assert.ok(isFillerAt(bytes, 0))
     assert.equal(read.bytes, bytes.length)
-    const follower = create(await new World().open(), 'f')
+    const follower = create(await new StoreTestMachine().open(), 'f')
     if (from > 0) {
       follower.install({ logStart: asOffset(from), epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }] })
     }
@@ -224,13 +224,13 @@ test('a read from inside a filler returns a filler that starts there, for a foll
 })
 
 test('damage may end inside a filler of the leader', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store } = await sixSegments(world)
   await world.do(store.close())
   world.host.kill()
   await world.do(world.env.disk.unlink('/data/logs/a.1/00000000000000000002.log'))
   world.host.kill()
-  const log = found(await world.open(UNCACHED))
+  const log = existingLog(await world.open(UNCACHED))
   assert.deepEqual(log.damage, { from: 2, to: 3 })
   const leaders = filler(2, 4)
   assert.equal(await world.do(log.repair(leaders, summarizeBatches(leaders))), 3)
@@ -239,7 +239,7 @@ test('damage may end inside a filler of the leader', async () => {
 })
 
 test('a rewrite must cover exactly the offsets of its segments, with the same epochs', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, sent } = await sixSegments(world)
   const attempt = async (batches: Uint8Array): Promise<void> => {
     const rewriter = await begun(world, log, 1, 3)
@@ -259,7 +259,7 @@ test('a rewrite must cover exactly the offsets of its segments, with the same ep
 })
 
 test('no batch of a rewrite may span two epochs', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { log, store } = await sixSegments(world)
   log.startEpoch(asLeaderEpoch(2))
   for (let i = 0; i < 2; i++) append(log, LARGE)
@@ -270,7 +270,7 @@ test('no batch of a rewrite may span two epochs', async () => {
 })
 
 test('a full disk or closing the store aborts a rewrite, and leaves the segments unchanged', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const { store, log, sent } = await sixSegments(world)
   const { files } = world.host
   const first = await begun(world, log, 0, 2)
@@ -288,5 +288,5 @@ test('a full disk or closing the store aborts a rewrite, and leaves the segments
     (error) => error instanceof StoreError && error.code === 'closed',
   )
   world.host.kill()
-  assert.deepEqual(await world.read(found(await world.open())), Buffer.concat(sent))
+  assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(sent))
 })

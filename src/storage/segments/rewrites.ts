@@ -11,7 +11,7 @@ import type { SegmentState } from '../journal/log-state.ts'
 import { SegmentRewrite } from './segment-rewrite.ts'
 import { StoreError, type SegmentRange, type SegmentRewriter } from '../store.ts'
 
-export class Rewrites {
+export class CompactionRewrites {
   readonly #disk: Disk
   readonly #admit: (bytes: number) => void
   readonly #open = new Set<Rewriter>()
@@ -28,7 +28,7 @@ export class Rewrites {
     const replaced = sealedSegments(log, range)
     const first = replaced[0]
     if (this.#closed || first === undefined || range.to > log.durable.offset) return undefined
-    const file = await refusing(log, () =>
+    const file = await withStoreErrors(log, () =>
       SegmentRewrite.begin(this.#disk, log.path, { base: first.baseOffset, revision: log.files.nextRevision(first) }),
     )
     const rewriter: Rewriter = new Rewriter(log, replaced, file, {
@@ -57,7 +57,7 @@ function sealedSegments(log: Log, { from, to }: SegmentRange): SegmentState[] {
   if (first < 0 || last < first) return []
   if (last === segments.length - 1 && segments[last]?.rolled !== true) return []
   const chosen = segments.slice(first, last + 1)
-  if (chosen.some(({ baseOffset }) => log.damages.matters(baseOffset))) return []
+  if (chosen.some(({ baseOffset }) => log.damages.hasLiveDamage(baseOffset))) return []
   return chosen.map((segment) => ({ ...segment }))
 }
 
@@ -105,7 +105,7 @@ class Rewriter implements SegmentRewriter {
         this.#next = asOffset(batch.lastOffset + 1)
         this.#maxTimestampMs = Math.max(this.#maxTimestampMs, batch.maxTimestampMs)
       }
-      await refusing(this.#log, () => this.#file.write([batches]))
+      await withStoreErrors(this.#log, () => this.#file.write([batches]))
     })
   }
 
@@ -113,7 +113,7 @@ class Rewriter implements SegmentRewriter {
     return this.#after(async () => {
       this.#checkOpen()
       assert(this.#next === this.#end, () => `rewritten up to ${this.#next}, not ${this.#end}`)
-      await refusing(this.#log, () => this.#file.finish())
+      await withStoreErrors(this.#log, () => this.#file.finish())
       this.#close()
       const counts = await this.#log.replaceSegments({
         replaced: this.#replaced,
@@ -132,7 +132,7 @@ class Rewriter implements SegmentRewriter {
     return this.#after(async () => {
       if (this.#state === 'done') return
       this.#close()
-      await refusing(this.#log, () => this.#file.abandon())
+      await withStoreErrors(this.#log, () => this.#file.abandon())
     })
   }
 
@@ -153,7 +153,7 @@ class Rewriter implements SegmentRewriter {
 }
 
 /** Turns disk errors into StoreError. They are not fatal here, because the original segments are unchanged. */
-async function refusing<T>(log: Log, body: () => Promise<T>): Promise<T> {
+async function withStoreErrors<T>(log: Log, body: () => Promise<T>): Promise<T> {
   try {
     return await body()
   } catch (error) {

@@ -49,7 +49,7 @@ export class SegmentReader {
       if (!(error instanceof StoreError) || from.position === 0) throw error
     }
     // The index or hint did not point to the expected batch. Both are only caches, so rescan the segment from its start.
-    await this.#indexes.distrust(segment.directory, segment.base)
+    await this.#indexes.invalidate(segment.directory, segment.base)
     return this.#files.use(path, (file) => readBatches(file, segment, request, { start: START, buffers }))
   }
 
@@ -156,7 +156,7 @@ export class SegmentReader {
     } catch (error) {
       if (!(error instanceof StoreError) || start.position === 0) throw error
     }
-    await this.#indexes.distrust(segment.directory, segment.base)
+    await this.#indexes.invalidate(segment.directory, segment.base)
     return search(START)
   }
 }

@@ -5,7 +5,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
-import { openTruncated, unlinkIfThere } from '../files.ts'
+import { openTruncated, unlinkIfExists } from '../files.ts'
 import { segmentFile, swapFile } from './segment-files.ts'
 
 const COPY_BYTES = 1024 * 1024
@@ -81,7 +81,7 @@ export class SegmentRewrite {
 
   /** Deletes a finished file whose replacement was rejected. */
   async remove(): Promise<void> {
-    await unlinkIfThere(this.#disk, this.#path)
+    await unlinkIfExists(this.#disk, this.#path)
   }
 
   async #close(): Promise<void> {

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, found, World } from '../testing/world.ts'
+import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const CONFIG = { ...SMALL_LOG, segmentMs: 5000 }
 /** With these options, only a roll causes a writeback. */
@@ -14,7 +14,7 @@ const ranges = (log: StoredLog): string[] =>
 
 test('a slow log rolls every segment.ms, whatever its timestamps say', async () => {
   for (const timestampMs of [-1, 1000, 9e12]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const log = create(await world.open(OPTIONS), 'a', CONFIG)
     const batches = []
     for (let i = 0; i < 9; i++) {
@@ -28,7 +28,7 @@ test('a slow log rolls every segment.ms, whatever its timestamps say', async () 
 
 test('the segment of a quiet log closes once, and the next record begins another', async () => {
   for (const options of [OPTIONS, { idleWritebackMs: 50 }]) {
-    const world = new World()
+    const world = new StoreTestMachine()
     const log = create(await world.open(options), 'a', CONFIG)
     append(log)
     await world.pass(4000)
@@ -46,7 +46,7 @@ test('the segment of a quiet log closes once, and the next record begins another
 })
 
 test('a smaller segment.ms applies to the segment that is open', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const log = create(await world.open(OPTIONS))
   append(log)
   await world.pass(60_000)
@@ -56,7 +56,7 @@ test('a smaller segment.ms applies to the segment that is open', async () => {
 })
 
 test('a segment is closed on request, unless it is empty', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const log = create(await world.open(OPTIONS))
   for (const isEmpty of [true, false, true]) {
     if (!isEmpty) append(log)
@@ -68,18 +68,18 @@ test('a segment is closed on request, unless it is empty', async () => {
 })
 
 test('a restart does not reset the age of a segment', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const before = create(await world.open(OPTIONS), 'a', CONFIG)
   append(before, 10, Math.floor(world.env.clock.nowMs()))
   await world.pass(3000)
   world.host.kill()
-  const log = found(await world.open(OPTIONS))
+  const log = existingLog(await world.open(OPTIONS))
   await world.pass(3000)
   assert.deepEqual(ranges(log), ['0-1', '1-1'])
 })
 
 test('the last segment can be compacted once it is closed, and appended to after a restart', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const before = create(await world.open(OPTIONS), 'a', CONFIG)
   const first = append(before, 10, -1)
   const range = { from: asOffset(0), to: asOffset(1) }
@@ -94,8 +94,8 @@ test('the last segment can be compacted once it is closed, and appended to after
   world.host.powerCut('mix')
 
   const store = await world.open(OPTIONS)
-  const second = append(found(store), 10, -1)
+  const second = append(existingLog(store), 10, -1)
   await world.do(store.close())
   world.host.kill()
-  assert.deepEqual(await world.read(found(await world.open())), Buffer.concat([first, second]))
+  assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat([first, second]))
 })

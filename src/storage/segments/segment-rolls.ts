@@ -18,7 +18,7 @@ interface ActiveSegment {
   timer: Timer | undefined
 }
 
-export interface SegmentRollsDeps {
+export interface SegmentRollSchedulerDeps {
   readonly clock: Clock
   readonly timers: Timers
   readonly delayMsMin: number
@@ -26,13 +26,13 @@ export interface SegmentRollsDeps {
   readonly writeBack: (log: Log) => void
 }
 
-export class SegmentRolls {
-  readonly #deps: SegmentRollsDeps
+export class SegmentRollScheduler {
+  readonly #deps: SegmentRollSchedulerDeps
   /** Has entries only for logs whose active segment holds records. */
   readonly #active = new Map<Log, ActiveSegment>()
   #closed = false
 
-  constructor(deps: SegmentRollsDeps) {
+  constructor(deps: SegmentRollSchedulerDeps) {
     this.#deps = deps
   }
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { crc32c } from '../../base/crc32c.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { dataOf, newPiece } from '../cache/piece.ts'
-import { extentOf, planParts } from './segment-writer.ts'
+import { extentOf, planSegmentWrites } from './segment-writer.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
 
 test('the CRC of an extent matches its bytes, even if it is combined from the CRCs of the batches', () => {
@@ -21,7 +21,7 @@ test('the CRC of an extent matches its bytes, even if it is combined from the CR
     const piece = { base, end: end as typeof base, bytes: data.length, maxTimestampMs: 1 }
     return newPiece(piece, data, 0)
   })
-  const parts = planParts(undefined, pieces, { ...SMALL_LOG, segmentBytes: 1 << 20 })
+  const parts = planSegmentWrites(undefined, pieces, { ...SMALL_LOG, segmentBytes: 1 << 20 })
   assert.equal(parts.length, 1)
   const all = Buffer.concat(pieces.map(dataOf))
   assert.equal(extentOf(parts[0]!).crc, crc32c(all))

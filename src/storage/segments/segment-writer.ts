@@ -1,15 +1,15 @@
 // Writes and fsyncs batches past the valid end of segment files. They become valid only when the caller journals their extent records
 // (law R3). Nothing here changes the log's state.
 
-import { crc32c, joinedCrc32c } from '../../base/crc32c.ts'
+import { crc32c, crc32cCombine } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
 import type { Disk } from '../../env/disk.ts'
-import { ATTRIBUTES_AT, batchBytesAt, batchesIn, crcAt } from '../../records/batch-header.ts'
+import { ATTRIBUTES_AT, batchBytesAt, batchPositionsIn, crcAt } from '../../records/batch-header.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
 import type { ExtentRecord } from '../journal/journal-record.ts'
 import type { SegmentState } from '../journal/log-state.ts'
-import { adjoined, dataOf, firstTimestampOf, type Piece } from '../cache/piece.ts'
+import { coalescedViews, dataOf, firstTimestampOf, type Piece } from '../cache/piece.ts'
 import { segmentFile } from './segment-files.ts'
 import { RELATIVE_OFFSET_MAX } from '../indexes/segment-index.ts'
 import type { LogConfig } from '../store.ts'
@@ -21,7 +21,7 @@ const REREAD_BYTES_MAX = 4096
 export type Extent = Omit<ExtentRecord, 'type' | 'incarnation' | 'epoch'>
 
 /** The pieces to write to one segment, starting at one file position. */
-export interface SegmentPart {
+export interface SegmentWrite {
   readonly segment: Offset
   readonly position: number
   readonly pieces: readonly Piece[]
@@ -29,7 +29,11 @@ export interface SegmentPart {
 }
 
 /** Assigns pieces to segments, rolling as Kafka does: by size, by the age of the first batch, and on relative offset overflow. */
-export function planParts(last: SegmentState | undefined, pieces: readonly Piece[], config: LogConfig): SegmentPart[] {
+export function planSegmentWrites(
+  last: SegmentState | undefined,
+  pieces: readonly Piece[],
+  config: LogConfig,
+): SegmentWrite[] {
   const parts: { segment: Offset; position: number; pieces: Piece[]; bytes: number }[] = []
   let current =
     last === undefined ? undefined : { base: last.baseOffset, bytes: last.bytes, firstMs: last.firstTimestampMs }
@@ -74,12 +78,12 @@ export class SegmentWriter {
   }
 
   /** Durable when it resolves. If it throws DiskError, any part of the data may be on disk, past the valid end. */
-  async write(directory: string, parts: readonly SegmentPart[]): Promise<void> {
+  async write(directory: string, parts: readonly SegmentWrite[]): Promise<void> {
     await this.ensureDirectory(directory)
     let created = false
     for (const part of parts) {
       const path = segmentFile(directory, part.segment, 'log')
-      const chunks = adjoined(part.pieces)
+      const chunks = coalescedViews(part.pieces)
       if (part.position > 0) {
         await this.#files.use(path, async (file) => {
           await file.write(chunks, part.position)
@@ -97,7 +101,7 @@ export class SegmentWriter {
    * Truncates what a failed `write` of these parts left on a full disk. It used up the last free space, and old records can't be
    * deleted until there is space for a snapshot.
    */
-  async takeBack(directory: string, parts: readonly SegmentPart[]): Promise<void> {
+  async truncateFailedWrite(directory: string, parts: readonly SegmentWrite[]): Promise<void> {
     for (const { segment, position } of parts) {
       try {
         await this.#files.use(segmentFile(directory, segment, 'log'), async (file) => {
@@ -154,11 +158,11 @@ export class SegmentWriter {
   }
 }
 
-export function extentOf(part: SegmentPart): Extent {
+export function extentOf(part: SegmentWrite): Extent {
   let crc = 0
   let maxTimestampMs = -1
   for (const piece of part.pieces) {
-    crc = joinedCrc32c(crc, crcOf(piece), piece.bytes)
+    crc = crc32cCombine(crc, crcOf(piece), piece.bytes)
     maxTimestampMs = Math.max(maxTimestampMs, piece.maxTimestampMs)
   }
   return {
@@ -182,13 +186,13 @@ function crcOf(piece: Piece): number {
 export function crcOfBatches(data: Uint8Array): number {
   if (data.length < REREAD_BYTES_MAX) return crc32c(data)
   let crc = 0
-  for (const at of batchesIn(data)) {
+  for (const at of batchPositionsIn(data)) {
     const bytes = batchBytesAt(data, at)
     if (bytes < REREAD_BYTES_MAX) {
       crc = crc32c(data.subarray(at, at + bytes), crc)
     } else {
       crc = crc32c(data.subarray(at, at + ATTRIBUTES_AT), crc)
-      crc = joinedCrc32c(crc, crcAt(data, at), bytes - ATTRIBUTES_AT)
+      crc = crc32cCombine(crc, crcAt(data, at), bytes - ATTRIBUTES_AT)
     }
   }
   return crc

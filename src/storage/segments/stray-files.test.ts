@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { append, create, DIRECTORY, found, World } from '../testing/world.ts'
+import { append, create, DIRECTORY, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('a stray file in the logs directory does not prevent opening', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store)
   const sent = append(log)
@@ -14,16 +14,16 @@ test('a stray file in the logs directory does not prevent opening', async () => 
   const file = await world.do(world.env.disk.open(`${DIRECTORY}/logs/.DS_Store`, 'create'))
   await world.do(file.close())
   world.host.kill()
-  assert.deepEqual(await world.read(found(await world.open())), Buffer.from(sent))
+  assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.from(sent))
 })
 
-async function put(world: World, path: string): Promise<void> {
+async function put(world: StoreTestMachine, path: string): Promise<void> {
   await world.do(world.env.disk.makeDirectory(path.slice(0, path.lastIndexOf('/'))))
   await world.do((await world.do(world.env.disk.open(path, 'create'))).close())
 }
 
 test('startup deletes the files of dropped logs, but no foreign files', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   append(create(store))
   await world.do(store.close())
@@ -37,18 +37,18 @@ test('startup deletes the files of dropped logs, but no foreign files', async ()
 })
 
 test('a folder inside a dropped log does not end the process', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   append(create(store))
   await put(world, `${DIRECTORY}/logs/a.1/saved/x`)
-  store.drop(found(store).id)
+  store.drop(existingLog(store).id)
   await world.do(store.close())
   assert.deepEqual(world.host.fatals, [])
   assert.equal(await world.bytesOf(`${DIRECTORY}/logs/a.1/saved/x`), 0)
 })
 
 test('segments without an identity file and a checkpoint are rejected, not deleted', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const { length } = append(create(store))
   await world.do(store.close())

@@ -4,20 +4,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { fillerBatch } from '../../records/filler.ts'
-import type { Damage } from '../store.ts'
+import type { DamagedRange } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, position, World } from '../testing/world.ts'
+import { append, create, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
 test('a lookup that opens the new file before the swap completes reports no damage', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1, maxOpenFiles: 1 })
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * LARGE })
   for (let i = 0; i < 6; i++) append(log, LARGE)
   await world.do(store.flush())
-  const heard: Damage[] = []
+  const heard: DamagedRange[] = []
   log.onDamage((damage) => heard.push(damage))
   const [first, second] = log.segments()
   assert.ok(first !== undefined && second !== undefined)
@@ -50,7 +50,7 @@ test('a lookup that opens the new file before the swap completes reports no dama
 })
 
 test('appends after a truncation that waits for a swap are read from memory', async () => {
-  const world = new World()
+  const world = new StoreTestMachine()
   const store = await world.open()
   const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })
   for (let i = 0; i < 6; i++) append(log, LARGE)

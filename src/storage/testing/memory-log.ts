@@ -3,10 +3,10 @@
 import { assert } from '../../base/assert.ts'
 import {
   asLeaderEpoch,
-  asLocalStart,
+  asLocalLogStartOffset,
   asOffset,
   type LeaderEpoch,
-  type LocalStart,
+  type LocalLogStartOffset,
   type Offset,
 } from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
@@ -39,8 +39,8 @@ export class MemoryLog {
   #rolled: Offset[] = []
   #snapshots: { at: Position; bytes: Uint8Array }[] = []
 
-  get localStart(): LocalStart {
-    return asLocalStart(Math.max(this.#released, this.logStart))
+  get localStart(): LocalLogStartOffset {
+    return asLocalLogStartOffset(Math.max(this.#released, this.logStart))
   }
 
   /** Starts a new segment at this offset, which must be a batch boundary. */

@@ -2,7 +2,7 @@
 // was not durable and leaves the logs for the next process.
 
 import { assert } from '../../base/assert.ts'
-import { asOffset, type LeaderEpoch, type LocalStart, type LogId, type Offset } from '../../base/brand.ts'
+import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
 import { Level } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -11,7 +11,7 @@ import type { BatchSummary } from '../../records/batch-header.ts'
 import { positionBelow } from '../log/position-below.ts'
 import {
   type CreateOptions,
-  type Damage,
+  type DamagedRange,
   DESCRIPTOR_BYTES_MAX,
   type StoredHardState,
   type StoredInstall,
@@ -35,7 +35,7 @@ export class MemoryStore implements Store {
     return Promise.reject(new Error('a store in memory takes no place'))
   }
 
-  readonly levelAge = { ms: 0, keep: () => Promise.resolve() }
+  readonly levelAge = { ms: 0, persistIfDue: () => Promise.resolve() }
   generation = 1
   full = false
 
@@ -137,9 +137,9 @@ export class MemoryStoredLog implements StoredLog {
   #log = new MemoryLog()
   /** A copy of the durable log, kept while an unsynced truncation, install or log start change has removed parts of it. */
   #durableLog: MemoryLog | undefined
-  damage: Damage | undefined
+  damage: DamagedRange | undefined
   #repairedTo = asOffset(0)
-  #damageListeners: ((damage: Damage) => void)[] = []
+  #damageListeners: ((damage: DamagedRange) => void)[] = []
   #listeners: ((durable: Position) => void)[] = []
   durable: Position = this.#log.end
   hardState: StoredHardState = { term: 0, votedFor: undefined, suspect: false }
@@ -156,7 +156,7 @@ export class MemoryStoredLog implements StoredLog {
     return this.#log.logStart
   }
 
-  get localStart(): LocalStart {
+  get localStart(): LocalLogStartOffset {
     return this.#log.localStart
   }
 
@@ -243,12 +243,12 @@ export class MemoryStoredLog implements StoredLog {
     this.#store.accepted()
   }
 
-  onDamage(listener: (damage: Damage) => void): void {
+  onDamage(listener: (damage: DamagedRange) => void): void {
     this.#damageListeners.push(listener)
   }
 
   /** Simulates corruption: reads in the range fail until it is repaired. The range must lie on batch boundaries. */
-  harm(damage: Damage): void {
+  harm(damage: DamagedRange): void {
     this.damage = damage
     this.#repairedTo = damage.from
     for (const listener of this.#damageListeners) listener(damage)

@@ -37,7 +37,7 @@ export class WatchedDisk implements Disk {
 
   /** The recorded calls that durability depends on, as `operation path`. */
   get steps(): string[] {
-    return this.calls.filter(isStep).map(({ operation, path }) => `${operation} ${path}`)
+    return this.calls.filter(isDurabilityStep).map(({ operation, path }) => `${operation} ${path}`)
   }
 
   get held(): number {
@@ -98,10 +98,10 @@ export class WatchedDisk implements Disk {
   }
 }
 
-export const isStep = (call: DiskCall): boolean => STEPS.has(call.operation)
+export const isDurabilityStep = (call: DiskCall): boolean => STEPS.has(call.operation)
 
 /** A simulated machine with a store. `open` boots it if it is not running. */
-export class World {
+export class StoreTestMachine {
   readonly simulation: Simulation
   readonly host: SimHost
   #booted: { readonly env: Env; readonly disk: WatchedDisk } | undefined
@@ -218,7 +218,7 @@ export const position = (epoch: number, offset: number): Position => ({
   offset: asOffset(offset),
 })
 
-export function found(store: Store, id = 'a'): StoredLog {
+export function existingLog(store: Store, id = 'a'): StoredLog {
   const log = store.get(asLogId(id))
   if (log === undefined) throw new Error(`no log ${id}`)
   return log

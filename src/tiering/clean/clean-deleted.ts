@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { Turns } from '../../env/turns.ts'
-import { type ListedObject, PAGE_OBJECTS } from '../../objects/object-store.ts'
+import { type ListedObject, LIST_PAGE_OBJECTS_MAX } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { tieredPartitionOf } from '../object-names.ts'
 import { type Bucket, objectsOfTopic } from './orphans.ts'
@@ -53,7 +53,7 @@ export async function cleanDeletedTopic(
 }
 
 export async function deleteObjects(store: Bucket['store'], objects: readonly ListedObject[]): Promise<void> {
-  for (let from = 0; from < objects.length; from += PAGE_OBJECTS) {
-    await store.delete(objects.slice(from, from + PAGE_OBJECTS).map(({ name }) => name))
+  for (let from = 0; from < objects.length; from += LIST_PAGE_OBJECTS_MAX) {
+    await store.delete(objects.slice(from, from + LIST_PAGE_OBJECTS_MAX).map(({ name }) => name))
   }
 }

@@ -8,23 +8,23 @@ import type { TierState } from '../../base/tier-state.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 
-export interface TierEnd {
+export interface TieringDisabledReplica {
   readonly config: Pick<TopicConfigs, 'remote.log.delete.on.disable' | 'remote.storage.enable'>
   readonly log: Pick<ReplicatedLog, 'id' | 'localStart' | 'logStart' | 'role'>
   deleteRecords(offset: number): Promise<unknown>
 }
 
 /** Advances the log start offset past the tiered data if tiering was disabled with deletion. Otherwise does nothing. */
-export async function endTier(
-  replica: TierEnd,
+export async function truncateDisabledTier(
+  replica: TieringDisabledReplica,
   metadata: Pick<TierMetadata, 'catchUp' | 'change' | 'tiers'>,
 ): Promise<void> {
   const { log } = replica
-  if (!isToEnd(replica, metadata.tiers.get(log.id))) return
+  if (!needsTruncation(replica, metadata.tiers.get(log.id))) return
   // This node may not know yet that tiering was enabled again, or where an earlier leader ended it.
   if (!(await metadata.catchUp())) return
   const state = metadata.tiers.get(log.id)
-  if (!isToEnd(replica, state)) return
+  if (!needsTruncation(replica, state)) return
   if (state.endedAt === undefined) {
     const to = { ...state, endedAt: asOffset(log.localStart) }
     const { manifest: before } = state
@@ -35,7 +35,7 @@ export async function endTier(
   if (endedAt !== undefined) await replica.deleteRecords(Math.min(endedAt, log.localStart))
 }
 
-function isToEnd({ config, log }: TierEnd, state: TierState | undefined): state is TierState {
+function needsTruncation({ config, log }: TieringDisabledReplica, state: TierState | undefined): state is TierState {
   if (config['remote.storage.enable'] || !config['remote.log.delete.on.disable']) return false
   if (state === undefined || log.role.kind !== 'leader') return false
   return log.localStart > log.logStart && (state.endedAt ?? Infinity) > log.logStart

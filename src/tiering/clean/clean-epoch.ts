@@ -9,10 +9,10 @@ import { objectBody } from '../../objects/object-body.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { encodeManifest } from '../manifest-codec.ts'
-import { NewObjectNames, tieredPartitionOf } from '../object-names.ts'
+import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
 import type { TierLists } from '../tier-list.ts'
 
-export interface EpochParts {
+export interface TierFencingDeps {
   readonly store: Pick<ObjectStore, 'delete' | 'put'>
   readonly lists: Pick<TierLists, 'open'>
   readonly metadata: Pick<TierMetadata, 'change'>
@@ -20,14 +20,14 @@ export interface EpochParts {
 }
 
 /** Commits the manifest under `epoch`, in which this node leads the partition. Returns true on success. Throws ObjectStoreError. */
-export async function takeTier(
-  { store, lists, metadata, random }: EpochParts,
+export async function fenceEarlierTierEpochs(
+  { store, lists, metadata, random }: TierFencingDeps,
   log: LogId,
   state: TierState,
   epoch: LeaderEpoch,
 ): Promise<boolean> {
   const { manifest } = await lists.open(state.manifest)
-  const name = new NewObjectNames(tieredPartitionOf(log), epoch, random).manifest()
+  const name = new TierObjectNamer(tieredPartitionOf(log), epoch, random).manifest()
   const bytes = encodeManifest({ ...manifest, garbage: [...manifest.garbage, state.manifest] })
   await store.put(name, objectBody(bytes))
   const { start, end, segments, bytes: tierBytes } = state

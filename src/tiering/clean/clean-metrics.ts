@@ -1,6 +1,6 @@
 // Metrics for tiered and local log sizes and for the bucket cleanup, named after Kafka's where it has them.
 
-import type { Counter, Metrics, Pause, Series } from '../../base/metrics/registry.ts'
+import type { Counter, Metrics, ScrapeYieldPoint, MetricSeries } from '../../base/metrics/registry.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { TierMetadata } from './clean-metadata.ts'
@@ -9,22 +9,22 @@ import type { FoundOrphans } from './orphan-check.ts'
 /** How many replicas are scanned before yielding to the event loop. */
 const REPLICAS_PER_TURN = 200
 
-export interface MeasuredReplica {
+export interface TierMetricsReplica {
   readonly topic: string
   readonly log: Pick<ReplicatedLog, 'bytes' | 'id' | 'role' | 'segments'>
 }
 
-export interface MeasuredTiers {
-  readonly replicas: () => Iterable<MeasuredReplica>
+export interface TierMetricsSource {
+  readonly replicas: () => Iterable<TierMetricsReplica>
   readonly metadata: Pick<TierMetadata, 'tiers'>
 }
 
-export class CleanMetrics {
+export class TierCleanupMetrics {
   readonly failed: Counter
   readonly #found: Counter
   readonly #removed: Counter
 
-  constructor(metrics: Metrics, tiers: MeasuredTiers) {
+  constructor(metrics: Metrics, tiers: TierMetricsSource) {
     declareSizes(metrics, tiers)
     this.failed = metrics.counter({
       name: 'chronik_remote_delete_errors_total',
@@ -46,8 +46,12 @@ export class CleanMetrics {
   }
 }
 
-function declareSizes(metrics: Metrics, tiers: MeasuredTiers): void {
-  const each = (name: string, help: string, valueOf: (replica: MeasuredReplica, state: TierState) => number): void => {
+function declareSizes(metrics: Metrics, tiers: TierMetricsSource): void {
+  const each = (
+    name: string,
+    help: string,
+    valueOf: (replica: TierMetricsReplica, state: TierState) => number,
+  ): void => {
     const definition = { name: `chronik_remote_${name}`, help, labels: ['topic'] }
     metrics.readEach('gauge', definition, () => byTopic(tiers, valueOf))
   }
@@ -62,9 +66,9 @@ function declareSizes(metrics: Metrics, tiers: MeasuredTiers): void {
 }
 
 function* byTopic(
-  { replicas, metadata }: MeasuredTiers,
-  valueOf: (replica: MeasuredReplica, state: TierState) => number,
-): Iterable<(Series & { readonly value: number }) | Pause> {
+  { replicas, metadata }: TierMetricsSource,
+  valueOf: (replica: TierMetricsReplica, state: TierState) => number,
+): Iterable<(MetricSeries & { readonly value: number }) | ScrapeYieldPoint> {
   const sums = new Map<string, number>()
   let seen = 0
   for (const replica of replicas()) {

@@ -12,7 +12,7 @@ import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { TierCleaner, type TieredReplica } from './clean.ts'
 import { encodeManifest } from '../manifest-codec.ts'
-import { NewObjectNames } from '../object-names.ts'
+import { TierObjectNamer } from '../object-names.ts'
 import { tieredManifest, TIERED_PARTITION } from '../testing/manifests.ts'
 import { MemoryObjects } from '../testing/memory-objects.ts'
 import { TierMetadataDouble } from '../testing/tier-metadata.ts'
@@ -68,7 +68,7 @@ function fixture() {
   })
   /** Names a leader's objects: a segment, and a manifest that becomes the committed one. */
   const put = (epoch: number, options: { readonly end?: number } = {}) => {
-    const names = new NewObjectNames(TIERED_PARTITION, asLeaderEpoch(epoch), random)
+    const names = new TierObjectNamer(TIERED_PARTITION, asLeaderEpoch(epoch), random)
     const { records, extras } = names.segment(asOffset(0))
     const manifest = names.manifest()
     const end = { epoch: asLeaderEpoch(1), offset: asOffset(options.end ?? 10) }

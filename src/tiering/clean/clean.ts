@@ -10,18 +10,24 @@ import { Turns } from '../../env/turns.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { cleanDeletedTopic, deletedTopics } from './clean-deleted.ts'
-import { endTier } from './clean-disabled.ts'
-import { takeTier } from './clean-epoch.ts'
+import { truncateDisabledTier } from './clean-disabled.ts'
+import { fenceEarlierTierEpochs } from './clean-epoch.ts'
 import type { TierMetadata } from './clean-metadata.ts'
-import { CleanMetrics } from './clean-metrics.ts'
-import { type FoundOrphans, type Inspect, OrphanCheck, type OrphanPage, TOPICS_LEFT } from './orphan-check.ts'
+import { TierCleanupMetrics } from './clean-metrics.ts'
+import {
+  type FoundOrphans,
+  type PartitionInspector,
+  OrphanCheck,
+  type OrphanPage,
+  DELETED_TOPICS_CURSOR,
+} from './orphan-check.ts'
 import { orphansOf } from './orphans.ts'
 import type { TierLists } from '../tier-list.ts'
-import { TIER_PACE, type TierPace } from '../tier-pace.ts'
+import { TIER_INTERVALS, type TierIntervals } from '../tier-pace.ts'
 
-const FAILURES_TOLD_MS = 60 * 60_000
+const FAILURE_LOG_INTERVAL_MS = 60 * 60_000
 /** The first orphan check runs at a random time within this fraction of the interval, to spread nodes that started together. */
-const FIRST_CHECK = 1 / 4
+const FIRST_CHECK_FRACTION = 1 / 4
 
 /** This node's replica of a partition. */
 export interface TieredReplica {
@@ -39,32 +45,32 @@ export interface TierCleanerOptions {
   readonly replicas: () => Iterable<TieredReplica>
   /** Whether this node is the active controller, which cleans up after deleted topics. Two at a time do no harm. */
   readonly isController: () => boolean
-  readonly pace?: TierPace
+  readonly pace?: TierIntervals
 }
 
 export class TierCleaner {
   readonly #options: TierCleanerOptions
   readonly #check: OrphanCheck
-  readonly #metrics: CleanMetrics
+  readonly #metrics: TierCleanupMetrics
   readonly #failures: QuietLog
-  readonly #pace: TierPace
+  readonly #pace: TierIntervals
   readonly #timers = new Set<Timer>()
   #closed = false
 
   constructor(options: TierCleanerOptions) {
     const { env, bucket, metadata, metrics, replicas } = options
     this.#options = options
-    this.#pace = options.pace ?? TIER_PACE
+    this.#pace = options.pace ?? TIER_INTERVALS
     this.#check = new OrphanCheck(bucket, metadata, env)
-    this.#metrics = new CleanMetrics(metrics, { replicas, metadata })
-    this.#failures = new QuietLog({ clock: env.clock, log: env.log, intervalMs: FAILURES_TOLD_MS })
+    this.#metrics = new TierCleanupMetrics(metrics, { replicas, metadata })
+    this.#failures = new QuietLog({ clock: env.clock, log: env.log, intervalMs: FAILURE_LOG_INTERVAL_MS })
   }
 
   start(): void {
     const { random } = this.#options.env
     const { cleanMs, orphansMs } = this.#pace
     this.#every(cleanMs, cleanMs, () => this.clean())
-    this.#every(orphansMs, random.below(orphansMs * FIRST_CHECK), () => this.removeOrphans())
+    this.#every(orphansMs, random.below(orphansMs * FIRST_CHECK_FRACTION), () => this.removeOrphans())
   }
 
   close(): void {
@@ -74,8 +80,8 @@ export class TierCleaner {
   }
 
   /** The manual orphan check: one page of partitions after the cursor `after`, whichever node leads them. Throws ObjectStoreError. */
-  async checkOrphans(remove: boolean, after?: string, inspect?: Inspect): Promise<OrphanPage> {
-    const page = await this.#check.some({ remove }, after, inspect)
+  async checkOrphans(remove: boolean, after?: string, inspect?: PartitionInspector): Promise<OrphanPage> {
+    const page = await this.#check.checkPage({ remove }, after, inspect)
     this.#metrics.count(page, remove)
     return page
   }
@@ -85,7 +91,7 @@ export class TierCleaner {
     const { bucket, metadata, env, isController, replicas } = this.#options
     const turns = new Turns(env.timers)
     for await (const replica of turns.each([...replicas()])) {
-      await this.#attempt(() => endTier(replica, metadata))
+      await this.#attempt(() => truncateDisabledTier(replica, metadata))
     }
     if (!isController()) return
     for (const [topicId, tiers] of await deletedTopics(metadata, turns)) {
@@ -105,22 +111,22 @@ export class TierCleaner {
     const options = { remove: true, beforeMs: env.clock.nowMs() - this.#pace.orphansMs }
     for await (const { log } of new Turns(env.timers).each([...replicas()])) {
       await this.#attempt(async () => {
-        if (await this.#isInForce(log)) this.#tell(await this.#check.ofPartition(log.id, options))
+        if (await this.#fenceEarlierLeaders(log)) this.#reportDeleted(await this.#check.ofPartition(log.id, options))
       })
     }
     if (!isController()) return
     await this.#attempt(async () => {
       let after: string | undefined
       do {
-        const page = await this.#check.some({ ...options, sparesTopics: true }, after ?? TOPICS_LEFT)
-        this.#tell(page)
+        const page = await this.#check.checkPage({ ...options, sparesTopics: true }, after ?? DELETED_TOPICS_CURSOR)
+        this.#reportDeleted(page)
         after = page.next
       } while (after !== undefined)
     })
   }
 
   /** Returns true if this node leads the partition and earlier leaders are fenced. Fences them first if they left objects. */
-  async #isInForce(log: TieredReplica['log']): Promise<boolean> {
+  async #fenceEarlierLeaders(log: TieredReplica['log']): Promise<boolean> {
     const { bucket, metadata, env } = this.#options
     const { id, role } = log
     const state = metadata.tiers.get(id)
@@ -131,12 +137,12 @@ export class TierCleaner {
     if (state.epoch >= epoch) return true
     for await (const objects of orphansOf(bucket, id, { ...state, epoch })) {
       if (objects.length === 0) continue
-      return takeTier({ ...bucket, metadata, random: env.random }, id, state, epoch)
+      return fenceEarlierTierEpochs({ ...bucket, metadata, random: env.random }, id, state, epoch)
     }
     return false
   }
 
-  #tell(found: FoundOrphans): void {
+  #reportDeleted(found: FoundOrphans): void {
     const { count, bytes, objects } = found
     if (count === 0) return
     this.#metrics.count(found, true)

@@ -11,7 +11,7 @@ import type { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { isManifest, tieredPartitionOf } from '../object-names.ts'
-import { madeObject } from './orphan-names.ts'
+import { parseTierObjectName } from './orphan-names.ts'
 import { objectsOfPartition } from './orphans.ts'
 import type { TierList, TierLists } from '../tier-list.ts'
 import { objectProblem } from '../verify-object.ts'
@@ -95,7 +95,7 @@ async function listsSegment(list: TierList, name: string): Promise<boolean> {
 }
 
 function logOf(name: string): LogId {
-  assert(madeObject(name) !== undefined, () => `${name} is to be deleted, but is not a partition's`)
+  assert(parseTierObjectName(name) !== undefined, () => `${name} is to be deleted, but is not a partition's`)
   const [, topicId, partition] = name.split('/')
   return asLogId(`${topicId}-${partition}`)
 }

@@ -7,18 +7,18 @@ import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { TieredSegment } from '../manifest.ts'
 import type { TierLists } from '../tier-list.ts'
-import type { TierPace } from '../tier-pace.ts'
+import type { TierIntervals } from '../tier-pace.ts'
 import { objectsOfSegment } from '../tier-drafts.ts'
 import type { TierRegister } from '../tier-register.ts'
 
 /** The most keys that S3 deletes in one request. */
-const DELETED_AT_ONCE = 1000
+const DELETE_BATCH_SIZE = 1000
 /** Bounds the pending deletions during a long store outage. The excess is left to the orphan check. */
 const NAMES_MAX = 200_000
 const DOUBTS_MAX = 1000
 
 /** The objects written for a manifest change whose outcome is unknown: it may be committed already, or later. */
-export interface DoubtfulChange {
+export interface InDoubtTierChange {
   readonly log: LogId
   /** The change can still be committed as long as this is the committed manifest. */
   readonly before: string | null
@@ -27,12 +27,12 @@ export interface DoubtfulChange {
   readonly segments: readonly TieredSegment[]
 }
 
-export interface DisposalOptions {
+export interface DelayedObjectDeleterOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly store: Pick<ObjectStore, 'delete'>
   readonly lists: Pick<TierLists, 'open'>
   readonly register: Pick<TierRegister, 'stateOf'>
-  readonly pace: Pick<TierPace, 'deletionMs'>
+  readonly pace: Pick<TierIntervals, 'deletionMs'>
   /** Called with the number of objects deleted. */
   readonly onDeleted: (objects: number) => void
   /** Called with errors that do not come from the store. The deletion is still retried. */
@@ -45,16 +45,16 @@ interface Due {
   readonly deleted: () => void
 }
 
-export class Disposal {
-  readonly #options: DisposalOptions
+export class DelayedObjectDeleter {
+  readonly #options: DelayedObjectDeleterOptions
   /** Pending deletions, ordered by due time. */
   #due: Due[] = []
   #names = 0
-  #doubtful: DoubtfulChange[] = []
+  #doubtful: InDoubtTierChange[] = []
   #timer: Timer | undefined
   #isClosed = false
 
-  constructor(options: DisposalOptions) {
+  constructor(options: DelayedObjectDeleterOptions) {
     this.#options = options
   }
 
@@ -67,7 +67,7 @@ export class Disposal {
     this.#wake()
   }
 
-  deleteUnlessInForce(change: DoubtfulChange): void {
+  deleteUnlessCommitted(change: InDoubtTierChange): void {
     if (this.#isClosed || this.#doubtful.length === DOUBTS_MAX) return
     this.#doubtful.push(change)
     this.#wake()
@@ -113,14 +113,14 @@ export class Disposal {
       const now: Due[] = []
       let count = 0
       for (const due of this.#due) {
-        if (due.atMs > nowMs || (count > 0 && count + due.names.length > DELETED_AT_ONCE)) break
+        if (due.atMs > nowMs || (count > 0 && count + due.names.length > DELETE_BATCH_SIZE)) break
         now.push(due)
         count += due.names.length
       }
       if (now.length === 0 || this.#isClosed) return
       const names = now.flatMap((due) => due.names)
-      for (let i = 0; i < names.length; i += DELETED_AT_ONCE) {
-        await this.#options.store.delete(names.slice(i, i + DELETED_AT_ONCE))
+      for (let i = 0; i < names.length; i += DELETE_BATCH_SIZE) {
+        await this.#options.store.delete(names.slice(i, i + DELETE_BATCH_SIZE))
       }
       this.#due = this.#due.slice(now.length)
       this.#names -= count
@@ -145,7 +145,7 @@ export class Disposal {
   }
 
   /** Returns the change's objects that can be deleted, or undefined if the change may still be committed. */
-  async #unneededOf(change: DoubtfulChange): Promise<readonly string[] | undefined> {
+  async #unneededOf(change: InDoubtTierChange): Promise<readonly string[] | undefined> {
     const { log, before, lists, segments } = change
     const inForce = this.#options.register.stateOf(log)?.manifest ?? null
     if (inForce === before) return undefined

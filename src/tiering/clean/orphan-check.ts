@@ -10,14 +10,14 @@ import { type ListedObject, ObjectStoreError } from '../../objects/object-store.
 import { deleteObjects } from './clean-deleted.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { isManifest, tieredPartitionOf } from '../object-names.ts'
-import { type Bucket, goneTopics, objectsOfTopic, orphansOf } from './orphans.ts'
+import { type Bucket, findDeletedTopicFolders, objectsOfTopic, orphansOf } from './orphans.ts'
 
 /** Limits on the work done for one request, so that it is answered quickly. */
 const PARTITIONS_AT_ONCE = 20
-const LOOKED_MS_MAX = 2000
-const NAMES_TOLD_MAX = 1000
+const PAGE_MS_MAX = 2000
+const REPORTED_NAMES_MAX = 1000
 /** The cursor for the last phase, which scans deleted topics. It sorts after all partition ids, and prefixes an object name. */
-export const TOPICS_LEFT = '~'
+export const DELETED_TOPICS_CURSOR = '~'
 
 export interface FoundOrphans {
   /** The orphaned objects. Truncated if there are very many. */
@@ -33,7 +33,7 @@ export interface OrphanPage extends FoundOrphans {
   readonly next: string | undefined
 }
 
-export interface RemoveOptions {
+export interface OrphanCheckOptions {
   readonly remove: boolean
   /** Only objects written before this time count as orphans. */
   readonly beforeMs?: number
@@ -45,7 +45,7 @@ export interface RemoveOptions {
 }
 
 /** Called for each partition before it is scanned for orphans. Returning false skips the partition. */
-export type Inspect = (log: LogId) => Promise<boolean>
+export type PartitionInspector = (log: LogId) => Promise<boolean>
 
 export class OrphanCheck {
   readonly #bucket: Bucket
@@ -59,23 +59,23 @@ export class OrphanCheck {
   }
 
   /** Scans one page of partitions or deleted topics after the cursor `after`. Throws ObjectStoreError. */
-  async some(options: RemoveOptions, after = '', inspect?: Inspect): Promise<OrphanPage> {
-    if (after.startsWith(TOPICS_LEFT)) {
-      return this.#ofGoneTopics(options, after.slice(TOPICS_LEFT.length) || undefined)
+  async checkPage(options: OrphanCheckOptions, after = '', inspect?: PartitionInspector): Promise<OrphanPage> {
+    if (after.startsWith(DELETED_TOPICS_CURSOR)) {
+      return this.#ofGoneTopics(options, after.slice(DELETED_TOPICS_CURSOR.length) || undefined)
     }
     const { clock } = this.#env
-    const untilMs = clock.monotonicMs() + LOOKED_MS_MAX
-    const found = new Found()
+    const untilMs = clock.monotonicMs() + PAGE_MS_MAX
+    const found = new OrphanTally()
     const logs = await this.#logsAfter(after)
     for (const log of logs) {
       if ((await inspect?.(log)) !== false) found.add(await this.ofPartition(log, options))
       if (clock.monotonicMs() >= untilMs) return { ...found.told, next: log }
     }
     const last = logs.length === PARTITIONS_AT_ONCE ? logs.at(-1) : undefined
-    return { ...found.told, next: last ?? TOPICS_LEFT }
+    return { ...found.told, next: last ?? DELETED_TOPICS_CURSOR }
   }
 
-  async ofPartition(log: LogId, options: RemoveOptions): Promise<FoundOrphans> {
+  async ofPartition(log: LogId, options: OrphanCheckOptions): Promise<FoundOrphans> {
     for (;;) {
       const state = this.#metadata.tiers.get(log)
       const { topicId } = tieredPartitionOf(log)
@@ -92,14 +92,14 @@ export class OrphanCheck {
   }
 
   /** Scans one page of deleted topics. Skips those that still have tier states, which are about to be cleaned anyway. */
-  async #ofGoneTopics(options: RemoveOptions, after?: string): Promise<OrphanPage> {
+  async #ofGoneTopics(options: OrphanCheckOptions, after?: string): Promise<OrphanPage> {
     const { store } = this.#bucket
     const tiered = new Set<string>()
     for await (const log of new Turns(this.#env.timers).each(this.#metadata.tiers.keys())) {
       tiered.add(tieredPartitionOf(log).topicId)
     }
-    const found = new Found()
-    const { topicIds, next } = await goneTopics(store, this.#metadata, after)
+    const found = new OrphanTally()
+    const { topicIds, next } = await findDeletedTopicFolders(store, this.#metadata, after)
     for (const topicId of topicIds) {
       assert(!this.#metadata.hasTopic(topicId), () => `topic ${topicId} is taken for deleted`)
       if (tiered.has(topicId)) continue
@@ -108,7 +108,7 @@ export class OrphanCheck {
         found.add(await this.#removed(objects, options))
       }
     }
-    return { ...found.told, next: next === undefined ? undefined : `${TOPICS_LEFT}${next}` }
+    return { ...found.told, next: next === undefined ? undefined : `${DELETED_TOPICS_CURSOR}${next}` }
   }
 
   async #hasManifest(topicId: string): Promise<boolean> {
@@ -118,8 +118,8 @@ export class OrphanCheck {
     return false
   }
 
-  async #ofState(log: LogId, state: TierState, options: RemoveOptions): Promise<FoundOrphans> {
-    const found = new Found()
+  async #ofState(log: LogId, state: TierState, options: OrphanCheckOptions): Promise<FoundOrphans> {
+    const found = new OrphanTally()
     for await (const objects of orphansOf(this.#bucket, log, state)) {
       found.add(await this.#removed(objects, options))
     }
@@ -129,7 +129,7 @@ export class OrphanCheck {
   /** Returns the objects that are old enough, and deletes them if `remove` is set. */
   async #removed(
     objects: readonly ListedObject[],
-    { remove, beforeMs = Infinity }: RemoveOptions,
+    { remove, beforeMs = Infinity }: OrphanCheckOptions,
   ): Promise<FoundOrphans> {
     const old = objects.filter(({ modifiedMs }) => modifiedMs < beforeMs)
     if (remove) await deleteObjects(this.#bucket.store, old)
@@ -151,12 +151,12 @@ export class OrphanCheck {
   }
 }
 
-class Found {
+class OrphanTally {
   told: FoundOrphans = NOTHING
 
   add({ objects, count, bytes }: FoundOrphans): void {
     this.told = {
-      objects: [...this.told.objects, ...objects].slice(0, NAMES_TOLD_MAX),
+      objects: [...this.told.objects, ...objects].slice(0, REPORTED_NAMES_MAX),
       count: this.told.count + count,
       bytes: this.told.bytes + bytes,
     }

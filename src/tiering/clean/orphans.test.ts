@@ -8,9 +8,9 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { encodeManifest, encodePage } from '../manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
-import { NewObjectNames, partitionFolder } from '../object-names.ts'
-import { OrphanCheck, type OrphanPage, TOPICS_LEFT } from './orphan-check.ts'
-import { afterTopic, madeObject } from './orphan-names.ts'
+import { TierObjectNamer, partitionFolder } from '../object-names.ts'
+import { OrphanCheck, type OrphanPage, DELETED_TOPICS_CURSOR } from './orphan-check.ts'
+import { listKeyAfterTopic, parseTierObjectName } from './orphan-names.ts'
 import { tieredManifest, TIERED_PARTITION } from '../testing/manifests.ts'
 import { MemoryObjects } from '../testing/memory-objects.ts'
 import { TierMetadataDouble } from '../testing/tier-metadata.ts'
@@ -26,11 +26,11 @@ const random = { bytes: (count: number) => new Uint8Array(count).fill(++made) }
 /** A fake leader that writes each object to the bucket as soon as it names it. */
 class Leader {
   readonly #store: MemoryObjects
-  readonly #names: NewObjectNames
+  readonly #names: TierObjectNamer
 
   constructor(store: MemoryObjects, epoch: number, partition = TIERED_PARTITION) {
     this.#store = store
-    this.#names = new NewObjectNames(partition, asLeaderEpoch(epoch), random)
+    this.#names = new TierObjectNamer(partition, asLeaderEpoch(epoch), random)
   }
 
   segment(from: number): TieredSegment {
@@ -77,10 +77,10 @@ function fixture() {
 }
 
 test('only object names that a leader generates are recognized', () => {
-  const names = new NewObjectNames(TIERED_PARTITION, asLeaderEpoch(12), random)
+  const names = new TierObjectNamer(TIERED_PARTITION, asLeaderEpoch(12), random)
   const { records, extras } = names.segment(asOffset(5))
   const all = [records, extras, names.manifest(), names.page()]
-  for (const name of all) assert.deepEqual(madeObject(name), { topicId, epoch: 12 }, name)
+  for (const name of all) assert.deepEqual(parseTierObjectName(name), { topicId, epoch: 12 }, name)
   for (const name of [
     `other/${records}`,
     `${records}.bak`,
@@ -90,9 +90,9 @@ test('only object names that a leader generates are recognized', () => {
     `topics/${topicId}/notes.txt`,
     `topics/${topicId}/3/manifest-x-0000000000000000.json`,
   ]) {
-    assert.equal(madeObject(name), undefined, name)
+    assert.equal(parseTierObjectName(name), undefined, name)
   }
-  assert.ok(records < afterTopic(topicId))
+  assert.ok(records < listKeyAfterTopic(topicId))
 })
 
 test('objects of older epochs are orphans unless the committed manifest references them', async () => {
@@ -147,7 +147,7 @@ test('all objects of a deleted topic are removed, once the deletion is confirmed
   store.objects.set('topics/readme', ONE_BYTE)
   const before = names()
   new Leader(store, 1, other).segment(0)
-  const count = async (remove = false) => (await check.some({ remove }, TOPICS_LEFT)).count
+  const count = async (remove = false) => (await check.checkPage({ remove }, DELETED_TOPICS_CURSOR)).count
   metadata.isReachable = false
   assert.equal(await count(true), 0)
   metadata.isReachable = true
@@ -169,7 +169,8 @@ test('a topic that the metadata may have lost is removed only on request', async
   const { store, check, names } = fixture()
   const leader = new Leader(store, 1, { topicId: OTHER_TOPIC, partition: 0 })
   const late = leader.segment(0)
-  const remove = async (sparesTopics: boolean) => (await check.some({ remove: true, sparesTopics }, TOPICS_LEFT)).count
+  const remove = async (sparesTopics: boolean) =>
+    (await check.checkPage({ remove: true, sparesTopics }, DELETED_TOPICS_CURSOR)).count
   const manifest = leader.manifest([])
   assert.equal(await remove(true), 0)
   store.objects.delete(manifest)
@@ -184,14 +185,14 @@ test('all partitions are scanned, page by page', async () => {
   for (let partition = 0; partition < 45; partition++) {
     const of = { topicId, partition }
     new Leader(store, 1, of).segment(0)
-    const manifest = new NewObjectNames(of, asLeaderEpoch(2), random).manifest()
+    const manifest = new TierObjectNamer(of, asLeaderEpoch(2), random).manifest()
     store.objects.set(manifest, encodeManifest(tieredManifest([], of)))
     metadata.tiers.set(asLogId(`${topicId}-${partition}`), stateOf(manifest, 2))
   }
   const counts: number[] = []
   let after: string | undefined
   do {
-    const page = await check.some({ remove: true }, after)
+    const page = await check.checkPage({ remove: true }, after)
     counts.push(page.count)
     after = page.next
   } while (after !== undefined)
@@ -208,9 +209,9 @@ test('deleted topics are found among many existing ones, page by page', async ()
   }
   for (const id of [topicIds[3], topicIds[28]]) metadata.topics.delete(id!)
   const counts: number[] = []
-  let after: string | undefined = TOPICS_LEFT
+  let after: string | undefined = DELETED_TOPICS_CURSOR
   while (after !== undefined) {
-    const page: OrphanPage = await check.some({ remove: true }, after)
+    const page: OrphanPage = await check.checkPage({ remove: true }, after)
     counts.push(page.count)
     after = page.next
   }

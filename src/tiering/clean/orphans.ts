@@ -8,7 +8,7 @@ import { asOffset, type LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { ListedObject, ObjectStore } from '../../objects/object-store.ts'
 import { partitionFolder, tieredPartitionOf, TOPICS_FOLDER, topicFolder } from '../object-names.ts'
-import { afterTopic, folderTopic, madeObject } from './orphan-names.ts'
+import { listKeyAfterTopic, topicIdOfObject, parseTierObjectName } from './orphan-names.ts'
 import type { TierLists } from '../tier-list.ts'
 
 /** The most candidate names held in memory, at a few hundred bytes each. The partition's manifest is read once per such batch. */
@@ -31,28 +31,28 @@ export async function* orphansOf(
   let older = new Map<string, ListedObject>()
   for await (const objects of objectsOfPartition(store, log)) {
     for (const object of objects) {
-      const made = madeObject(object.name)
+      const made = parseTierObjectName(object.name)
       if (made !== undefined && made.epoch < state.epoch) older.set(object.name, object)
     }
     if (older.size < NAMES_MAX) continue
-    yield await withoutThose(older, lists, state.manifest)
+    yield await unreferenced(older, lists, state.manifest)
     older = new Map()
   }
-  if (older.size > 0) yield await withoutThose(older, lists, state.manifest)
+  if (older.size > 0) yield await unreferenced(older, lists, state.manifest)
 }
 
 /** Returns the objects that the manifest does not reference. */
-async function withoutThose(
+async function unreferenced(
   objects: Map<string, ListedObject>,
   lists: Bucket['lists'],
   manifest: string,
 ): Promise<readonly ListedObject[]> {
-  for await (const name of ledTo(lists, manifest, new Set())) objects.delete(name)
+  for await (const name of referencedNames(lists, manifest, new Set())) objects.delete(name)
   return [...objects.values()]
 }
 
 /** Yields every name that a manifest references, including through manifests set aside after data loss, which an operator may want back. */
-async function* ledTo(
+async function* referencedNames(
   lists: Bucket['lists'],
   name: string,
   seen: Set<string>,
@@ -68,7 +68,7 @@ async function* ledTo(
     yield records
     yield extras
   }
-  for (const manifest of setAside) yield* ledTo(lists, manifest, seen)
+  for (const manifest of setAside) yield* referencedNames(lists, manifest, seen)
 }
 
 /** The topics that this node's possibly stale metadata knows. */
@@ -81,7 +81,7 @@ export interface KnownTopics {
 /** The most list requests per page of results, since each may be slow. */
 const LISTS_MAX = 20
 
-export interface GoneTopics {
+export interface DeletedTopicFolders {
   readonly topicIds: readonly string[]
   /** The cursor of the next page, or undefined on the last page. */
   readonly next: string | undefined
@@ -91,19 +91,23 @@ export interface GoneTopics {
  * Returns topics that have a folder in the bucket after `after` but do not exist. A topic is created before any of its objects, so
  * one that this node does not know after catching up was deleted.
  */
-export async function goneTopics(store: Bucket['store'], known: KnownTopics, after?: string): Promise<GoneTopics> {
+export async function findDeletedTopicFolders(
+  store: Bucket['store'],
+  known: KnownTopics,
+  after?: string,
+): Promise<DeletedTopicFolders> {
   const unknown = new Set<string>()
   let next = after
   for (let lists = 0; lists < LISTS_MAX; lists++) {
     const { objects, more } = await store.list(TOPICS_FOLDER, next)
     for (const { name } of objects) {
-      const topicId = folderTopic(name)
+      const topicId = topicIdOfObject(name)
       if (topicId !== undefined && !known.hasTopic(topicId)) unknown.add(topicId)
     }
     const last = more ? objects.at(-1)?.name : undefined
     // One object identifies a topic, so skip the rest of its folder.
-    const topicId = last === undefined ? undefined : folderTopic(last)
-    next = topicId === undefined ? last : afterTopic(topicId)
+    const topicId = last === undefined ? undefined : topicIdOfObject(last)
+    next = topicId === undefined ? last : listKeyAfterTopic(topicId)
     if (next === undefined) break
   }
   const isKnown = unknown.size === 0 || (await known.catchUp())
@@ -117,7 +121,7 @@ export async function* objectsOfTopic(
   topicId: string,
 ): AsyncGenerator<readonly ListedObject[], void, undefined> {
   for await (const objects of listed(store, topicFolder(topicId))) {
-    yield objects.filter(({ name }) => madeObject(name)?.topicId === topicId)
+    yield objects.filter(({ name }) => parseTierObjectName(name)?.topicId === topicId)
   }
 }
 

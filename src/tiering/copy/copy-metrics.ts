@@ -1,6 +1,6 @@
 // Metrics for uploads to tiered storage, named after those of Kafka's remote log manager where it has them.
 
-import type { Counter, Metrics, Pause, Series } from '../../base/metrics/registry.ts'
+import type { Counter, Metrics, ScrapeYieldPoint, MetricSeries } from '../../base/metrics/registry.ts'
 
 export interface CopyLag {
   readonly topic: string
@@ -8,9 +8,9 @@ export interface CopyLag {
   readonly bytes: number
 }
 
-export interface CopyReadings {
+export interface TierUploadGauges {
   /** Yields the upload lag of each partition that this node uploads. An undefined item lets the caller yield to the event loop. */
-  readonly lags: () => Iterable<CopyLag | Pause>
+  readonly lags: () => Iterable<CopyLag | ScrapeYieldPoint>
   /** How long segments have been waiting without any upload succeeding. */
   readonly stalledMs: () => number
 }
@@ -22,7 +22,7 @@ export class CopyMetrics {
   readonly deletedObjects: Counter
   readonly repairedObjects: Counter
 
-  constructor(metrics: Metrics, readings: CopyReadings) {
+  constructor(metrics: Metrics, readings: TierUploadGauges) {
     this.copiedBytes = metrics.counter({
       name: 'chronik_remote_copy_bytes_total',
       help: 'Bytes of record batches that this node uploaded to tiered storage',
@@ -68,9 +68,9 @@ export class CopyMetrics {
 }
 
 function* byTopic(
-  lags: Iterable<CopyLag | Pause>,
+  lags: Iterable<CopyLag | ScrapeYieldPoint>,
   value: (lag: CopyLag) => number,
-): Iterable<(Series & { readonly value: number }) | Pause> {
+): Iterable<(MetricSeries & { readonly value: number }) | ScrapeYieldPoint> {
   const sums = new Map<string, number>()
   for (const lag of lags) {
     if (lag === undefined) yield undefined

@@ -8,20 +8,20 @@ import { type Clock, type Timer, TIMER_MS_MAX, type Timers } from '../../env/env
  */
 const BUSY_PAUSE_MS = 25
 
-export interface PaceOptions {
+export interface TierUploadThrottleOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly bytesPerSecond: () => number
   /** Whether produce requests are waiting at the moment. */
   readonly isBusy: () => boolean
 }
 
-export class CopyPace {
-  readonly #options: PaceOptions
+export class TierUploadThrottle {
+  readonly #options: TierUploadThrottleOptions
   /** The monotonic time at which the bytes read so far are within the rate limit again. */
   #freeAtMs = -Infinity
   readonly #waiting = new Map<() => void, Timer>()
 
-  constructor(options: PaceOptions) {
+  constructor(options: TierUploadThrottleOptions) {
     this.#options = options
   }
 

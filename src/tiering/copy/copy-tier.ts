@@ -11,27 +11,27 @@ import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.t
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import type { CopyLag } from './copy-metrics.ts'
-import type { Disposal } from '../clean/disposal.ts'
-import { HeldStart } from './held-start.ts'
+import type { DelayedObjectDeleter } from '../clean/disposal.ts'
+import { CommittedLogStart } from './held-start.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
-import { NewObjectNames, tieredPartitionOf } from '../object-names.ts'
+import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
-import { type CopiedPart, type LogTransactions, SegmentUpload } from './segment-upload.ts'
+import { type SegmentPartToUpload, type LogTransactions, SegmentUpload } from './segment-upload.ts'
 import {
-  emptyTier,
+  emptyManifest,
   objectsOfSegment,
   type TieredLogView,
-  withoutLost,
-  withoutOld,
+  withoutLostSegments,
+  withoutExpiredSegments,
   withSegments,
 } from '../tier-drafts.ts'
 import { TIER_LIMITS, type TierLimits } from '../tier-limits.ts'
 import type { TierLists } from '../tier-list.ts'
-import type { TierPace } from '../tier-pace.ts'
-import { type LostRecords, type ManifestInForce, TierManifests } from '../tier-manifests.ts'
+import type { TierIntervals } from '../tier-pace.ts'
+import { type LostRecords, type CommittedManifest, TierManifests } from '../tier-manifests.ts'
 import type { TierRegister } from '../tier-register.ts'
 
-const NOT_RESTING = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
+const NOT_IDLE = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
 
 /** Thrown when this replica no longer leads in the epoch, or the node is stopping. */
 export class CopyingOver extends Error {
@@ -39,7 +39,7 @@ export class CopyingOver extends Error {
 }
 
 /** The parts of a replica's log that uploading needs. */
-export type CopiedLog = Pick<
+export type UploadableLog = Pick<
   ReplicatedLog,
   | 'advanceLogStart'
   | 'epochs'
@@ -58,18 +58,18 @@ export interface TierWriterOptions {
   readonly env: Pick<Env, 'clock' | 'random' | 'log'>
   readonly clusterId: string
   readonly topic: string
-  readonly log: CopiedLog
+  readonly log: UploadableLog
   readonly transactions: LogTransactions
   readonly epoch: LeaderEpoch
   readonly store: Pick<ObjectStore, 'list' | 'put'>
   readonly lists: TierLists
   readonly register: TierRegister
-  readonly disposal: Pick<Disposal, 'delete' | 'deleteUnlessInForce'>
+  readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
   /** The rate limiter. Awaited with the number of bytes after each read. */
   readonly pace: (bytes: number) => Promise<void>
   readonly onCopied: (segment: TieredSegment) => void
   readonly limits?: TierLimits
-  readonly times: Pick<TierPace, 'deletionMs' | 'restMs' | 'startMs'>
+  readonly times: Pick<TierIntervals, 'deletionMs' | 'restMs' | 'startMs'>
 }
 
 export class TierWriter {
@@ -77,22 +77,22 @@ export class TierWriter {
   readonly #upload: SegmentUpload
   readonly #manifests: TierManifests
   readonly #limits: TierLimits
-  readonly #heldStart: HeldStart
+  readonly #heldStart: CommittedLogStart
   /** Segments that are uploaded but not in the committed manifest yet. They start where that manifest ends. */
   #copied: readonly TieredSegment[] = []
   /** The first readable offset of the first segment in `#copied`. */
   #copiedFrom = asOffset(0)
   /** Caches that no segment was ready at the last stable offset `upTo`. It expires, because a log may roll a segment without an append. */
-  #resting = NOT_RESTING
+  #idle = NOT_IDLE
   #isOver = false
 
   constructor(options: TierWriterOptions) {
     this.#options = options
     const { log, epoch, env, store, pace, disposal } = options
-    const names = new NewObjectNames(tieredPartitionOf(log.id), epoch, env.random)
+    const names = new TierObjectNamer(tieredPartitionOf(log.id), epoch, env.random)
     this.#limits = options.limits ?? TIER_LIMITS
-    this.#heldStart = new HeldStart(log)
-    const check = (): void => this.#check()
+    this.#heldStart = new CommittedLogStart(log)
+    const check = (): void => this.#requireLeadership()
     this.#manifests = new TierManifests({ ...options, limits: this.#limits, names, check })
     this.#upload = new SegmentUpload({
       log,
@@ -101,7 +101,7 @@ export class TierWriter {
       names,
       pace: async (bytes) => {
         await pace(bytes)
-        this.#check()
+        this.#requireLeadership()
       },
       onFailed: (names) => disposal.delete(names),
     })
@@ -121,7 +121,7 @@ export class TierWriter {
     const logStart = this.#heldStart.offset
     const state = this.#state()
     const manifests = this.#manifests
-    if (manifests.isAsking || (state?.manifest ?? null) !== (manifests.name ?? null)) return true
+    if (manifests.hasPendingChange || (state?.manifest ?? null) !== (manifests.name ?? null)) return true
     if (state !== undefined) {
       if (!this.#holds(state)) return true
       if (logStart > state.start && state.segments > 0) {
@@ -137,14 +137,14 @@ export class TierWriter {
     const { clock } = this.#options.env
     const stable = this.#options.transactions.lastStableOffset
     if (stable === undefined) return false
-    const { upTo, untilMs } = this.#resting
+    const { upTo, untilMs } = this.#idle
     if (stable === upTo && clock.monotonicMs() < untilMs) return false
     if (this.#next() !== undefined) return true
     // A segment may be rolled by time, without a new record. The longer the partition is idle, the less often that is checked.
     const nowMs = clock.monotonicMs()
-    const sinceMs = stable === upTo ? this.#resting.sinceMs : nowMs
+    const sinceMs = stable === upTo ? this.#idle.sinceMs : nowMs
     const restMs = Math.min((nowMs - sinceMs) / 2, this.#options.times.restMs)
-    this.#resting = { upTo: stable, sinceMs, untilMs: nowMs + restMs }
+    this.#idle = { upTo: stable, sinceMs, untilMs: nowMs + restMs }
     return false
   }
 
@@ -153,14 +153,14 @@ export class TierWriter {
    * StoreError, `LogChanged`, `Unsettled`, `Overtaken` and `CopyingOver`. Segments uploaded before a failure are not uploaded again.
    */
   async run(copies: boolean): Promise<boolean> {
-    this.#check()
-    if (this.#manifests.isAsking) {
+    this.#requireLeadership()
+    if (this.#manifests.hasPendingChange) {
       await this.#manifests.settle()
       return true
     }
-    let inForce: ManifestInForce | undefined
+    let inForce: CommittedManifest | undefined
     try {
-      inForce = await this.#look()
+      inForce = await this.#loadManifest()
     } catch (error) {
       const isGone = error instanceof ObjectStoreError && error.code === 'not-found'
       const found = isGone ? await this.#manifests.replaceMissing() : undefined
@@ -168,18 +168,18 @@ export class TierWriter {
       await this.#followStart(found)
       return true
     }
-    if (inForce?.isGone === true) return this.#bringIntoForce(inForce, inForce.list.manifest)
+    if (inForce?.isGone === true) return this.#commitManifest(inForce, inForce.list.manifest)
     if (inForce !== undefined && !this.#holds(inForce.list.manifest)) return this.#cut(inForce)
-    if (!copies) return this.#goOn(inForce)
+    if (!copies) return this.#advanceManifest(inForce)
     try {
       await this.#copy()
     } catch (error) {
       // If one segment cannot be read, still commit the ones uploaded before it.
       const isLocal = error instanceof StoreError || error instanceof LogChanged
-      if (isLocal && this.leads) await this.#goOn(inForce)
+      if (isLocal && this.leads) await this.#advanceManifest(inForce)
       throw error
     }
-    return this.#goOn(inForce)
+    return this.#advanceManifest(inForce)
   }
 
   /** The partition's name for log messages. */
@@ -208,7 +208,7 @@ export class TierWriter {
   /** Must not be called during `run`. Deletes uncommitted objects once they can no longer be committed. */
   end(): void {
     this.#isOver = true
-    this.#manifests.leave()
+    this.#manifests.abandon()
     this.#dropCopied()
   }
 
@@ -218,7 +218,7 @@ export class TierWriter {
     return this.#options.register.stateOf(this.#options.log.id)
   }
 
-  #check(): void {
+  #requireLeadership(): void {
     if (!this.leads) throw new CopyingOver('leadership was lost, or the node is stopping')
   }
 
@@ -243,21 +243,21 @@ export class TierWriter {
   }
 
   /** The fields that identify this partition in a manifest. */
-  get #names(): Parameters<typeof emptyTier>[0] {
+  get #names(): Parameters<typeof emptyManifest>[0] {
     const { clusterId, topic, log } = this.#options
     return { clusterId, topic, ...tieredPartitionOf(log.id) }
   }
 
   /** Loads the committed manifest. Returns undefined if the partition has no tiered data. */
-  async #look(): Promise<ManifestInForce | undefined> {
+  async #loadManifest(): Promise<CommittedManifest | undefined> {
     const { name } = this.#manifests
-    const inForce = await this.#manifests.look(({ end }) => {
+    const inForce = await this.#manifests.load(({ end }) => {
       const log = this.#view()
-      return end.offset > log.start ? undefined : emptyTier(this.#names, log, log.start)
+      return end.offset > log.start ? undefined : emptyManifest(this.#names, log, log.start)
     })
     if (this.#manifests.name !== name) {
       this.#dropCopied()
-      this.#resting = NOT_RESTING
+      this.#idle = NOT_IDLE
     }
     return inForce
   }
@@ -287,12 +287,12 @@ export class TierWriter {
       this.#copied = [...this.#copied, segment]
       this.#options.onCopied(segment)
       bytes += segment.bytes
-      this.#check()
+      this.#requireLeadership()
     }
   }
 
   /** Returns the next part of a local segment to upload. The segment must be sealed and end at or below the last stable offset. */
-  #next(): CopiedPart | undefined {
+  #next(): SegmentPartToUpload | undefined {
     const { log, transactions } = this.#options
     const { logStart } = log
     const stable = transactions.lastStableOffset
@@ -320,48 +320,52 @@ export class TierWriter {
   // Manifests.
 
   /** Commits a manifest that adds the uploaded segments and drops the expired ones. Returns false if no change is due. */
-  async #goOn(inForce: ManifestInForce | undefined): Promise<boolean> {
+  async #advanceManifest(inForce: CommittedManifest | undefined): Promise<boolean> {
     const log = this.#view()
     const { lists } = this.#options
     const before = this.#baseOf(inForce, log)
     const more = withSegments(before, this.#copied, log)
-    const next = await withoutOld(lists.of(more), log, this.#manifests.droppable)
+    const next = await withoutExpiredSegments(lists.of(more), log, this.#manifests.droppable)
     const isShorter = next.garbage.length > before.garbage.length
-    if (this.#copied.length > 0 || isShorter) return this.#bringIntoForce(inForce, next)
+    if (this.#copied.length > 0 || isShorter) return this.#commitManifest(inForce, next)
     if (log.start > before.start) await this.#manifests.findFirstEnd(lists.of(before))
     if (inForce === undefined || next.start === before.start || !this.#isStartLate()) return false
-    return this.#bringIntoForce(inForce, next)
+    return this.#commitManifest(inForce, next)
   }
 
   /** Returns the manifest to extend. A tier without segments restarts wherever the first uploaded segment starts. */
-  #baseOf(inForce: ManifestInForce | undefined, log: TieredLogView): Manifest {
+  #baseOf(inForce: CommittedManifest | undefined, log: TieredLogView): Manifest {
     const manifest = inForce?.list.manifest
     if (manifest !== undefined && manifest.pages.length + manifest.segments.length > 0) {
       return manifest
     }
     const start = this.#copied.length > 0 ? this.#copiedFrom : log.start
     const { garbage = [], setAside = [] } = manifest ?? {}
-    return { ...emptyTier(this.#names, log, start), garbage, setAside }
+    return { ...emptyManifest(this.#names, log, start), garbage, setAside }
   }
 
   /** Truncates the tier after the log has lost records that are in the bucket, since other records may reuse their offsets. */
-  async #cut(inForce: ManifestInForce): Promise<boolean> {
+  async #cut(inForce: CommittedManifest): Promise<boolean> {
     const { name, list } = inForce
     this.#dropCopied()
     const log = this.#view()
     const { lists } = this.#options
     if (log.start < this.#options.log.logStart) return false
-    const left = await withoutOld(list, log, this.#manifests.droppable)
+    const left = await withoutExpiredSegments(list, log, this.#manifests.droppable)
     if (left.start < log.start) {
       if (left.start === list.manifest.start) return false
-      return this.#bringIntoForce(inForce, left)
+      return this.#commitManifest(inForce, left)
     }
-    const next = await withoutLost(lists.of(left), name, log)
-    return this.#bringIntoForce(undefined, next, { manifest: name, to: left.end.offset })
+    const next = await withoutLostSegments(lists.of(left), name, log)
+    return this.#commitManifest(undefined, next, { manifest: name, to: left.end.offset })
   }
 
   /** Writes and commits `draft`. The `replaced` manifest becomes garbage. */
-  async #bringIntoForce(replaced: ManifestInForce | undefined, draft: Manifest, lost?: LostRecords): Promise<boolean> {
+  async #commitManifest(
+    replaced: CommittedManifest | undefined,
+    draft: Manifest,
+    lost?: LostRecords,
+  ): Promise<boolean> {
     // A manifest gives up only offsets below the log start that a majority holds. What `#cut` leaves out is set aside, not replaced.
     const before = replaced?.list.manifest
     if (before !== undefined && before.pages.length + before.segments.length > 0) {
@@ -373,7 +377,7 @@ export class TierWriter {
     // From here on the pending change owns the uploaded segments.
     this.#copied = []
     await this.#manifests.settle()
-    this.#resting = NOT_RESTING
+    this.#idle = NOT_IDLE
     return true
   }
 }

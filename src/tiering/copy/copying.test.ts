@@ -8,7 +8,7 @@ import { Prng } from '../../env/sim/prng.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { TIER_LIMITS } from '../tier-limits.ts'
-import { type CopiedPartition, Copying } from './copying.ts'
+import { type UploadablePartition, TierUploader } from './copying.ts'
 import { MemoryObjects } from '../testing/memory-objects.ts'
 import { TierRegisterDouble } from '../testing/tier-register-double.ts'
 import { TieredReplicas } from '../testing/tiered-replicas.ts'
@@ -32,7 +32,7 @@ class CopyingNode {
   readonly metrics = new Metrics()
   readonly log = new FakeLogger()
   readonly groups: readonly TieredReplicas[]
-  readonly copying: Copying
+  readonly copying: TierUploader
   copies: boolean
   isBusy = false
   readonly #segmentBytes: number
@@ -45,7 +45,7 @@ class CopyingNode {
       (_, i) => new TieredReplicas(asLogId(`dG9waWMtaWQtb2YtMTZiIQ-${i}`), [segmentBytes]),
     )
     const { log } = this
-    this.copying = new Copying({
+    this.copying = new TierUploader({
       env: { ...this.time, random: new Prng('copying'), log },
       clusterId: 'cluster',
       store: this.store,
@@ -72,7 +72,7 @@ class CopyingNode {
     return this.register.inForce(group.leader.id)?.segments ?? 0
   }
 
-  *#partitions(): Iterable<CopiedPartition> {
+  *#partitions(): Iterable<UploadablePartition> {
     for (const { leader } of this.groups) yield { topic: 't', log: leader, transactions: leader, copies: this.copies }
   }
 }

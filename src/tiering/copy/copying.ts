@@ -10,53 +10,53 @@ import { Turns } from '../../env/turns.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { type CopyLag, CopyMetrics } from './copy-metrics.ts'
-import { CopyPace } from './copy-pace.ts'
-import { type CopiedLog, CopyingOver, TierWriter, type TierWriterOptions } from './copy-tier.ts'
-import { Disposal } from '../clean/disposal.ts'
+import { TierUploadThrottle } from './copy-pace.ts'
+import { type UploadableLog, CopyingOver, TierWriter, type TierWriterOptions } from './copy-tier.ts'
+import { DelayedObjectDeleter } from '../clean/disposal.ts'
 import { LogChanged } from './segment-body.ts'
 import { SegmentRepair } from './segment-repair.ts'
 import type { LogTransactions } from './segment-upload.ts'
-import { pauseMs, StoreOutage } from '../store-outage.ts'
+import { outageBackoffMs, StoreOutage } from '../store-outage.ts'
 import type { TierLimits } from '../tier-limits.ts'
-import { TIER_PACE, type TierPace } from '../tier-pace.ts'
+import { TIER_INTERVALS, type TierIntervals } from '../tier-pace.ts'
 import type { TierLists } from '../tier-list.ts'
 import { Overtaken, Unsettled } from '../tier-manifests.ts'
 import type { TierRegister } from '../tier-register.ts'
 
 const AT_ONCE = 4
 /** This many failures in a row are not logged, because the metadata quorum may briefly have no leader. */
-const FAILURES_UNTOLD = 3
-const LINE_MS = 3_600_000
+const UNLOGGED_FAILURES = 3
+const LOG_INTERVAL_MS = 3_600_000
 /** How long `close` waits. Store requests still pending after that are abandoned, which is harmless. */
 const CLOSE_MS = 2000
 
 /** A replica on this node, of a topic with remote.storage.enable. */
-export interface CopiedPartition {
+export interface UploadablePartition {
   readonly topic: string
-  readonly log: CopiedLog
+  readonly log: UploadableLog
   readonly transactions: LogTransactions
   /** False with remote.log.copy.disable, in which case the existing tiered data is only maintained. */
   readonly copies: boolean
 }
 
-export interface CopyingOptions {
+export interface TierUploaderOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
   readonly clusterId: string
   /** Object names are relative to the cluster's folder. */
   readonly store: ObjectStore
   readonly lists: TierLists
   readonly register: TierRegister
-  readonly partitions: () => Iterable<CopiedPartition>
+  readonly partitions: () => Iterable<UploadablePartition>
   readonly bytesPerSecond: () => number
   /** Whether produce requests are waiting at the moment. */
   readonly isBusy: () => boolean
   readonly metrics: Metrics
   readonly limits?: TierLimits
-  readonly pace?: TierPace
+  readonly pace?: TierIntervals
 }
 
 /** A partition that this node leads. */
-interface Led {
+interface LedPartition {
   readonly writer: TierWriter
   copies: boolean
   state: 'resting' | 'queued' | 'running'
@@ -64,34 +64,34 @@ interface Led {
   notBeforeMs: number
 }
 
-export class Copying {
-  readonly #options: CopyingOptions
+export class TierUploader {
+  readonly #options: TierUploaderOptions
   readonly #turns: Turns
-  readonly #pace: TierPace
-  readonly #budget: CopyPace
-  readonly #disposal: Disposal
+  readonly #pace: TierIntervals
+  readonly #budget: TierUploadThrottle
+  readonly #disposal: DelayedObjectDeleter
   readonly #repair: SegmentRepair
   readonly #outage: StoreOutage
   readonly #metrics: CopyMetrics
   readonly #quietLog: QuietLog
-  readonly #led = new Map<LogId, Led>()
+  readonly #led = new Map<LogId, LedPartition>()
   /** Partitions with work to do, longest waiting first. */
-  readonly #queue = new Set<Led>()
+  readonly #queue = new Set<LedPartition>()
   readonly #running = new Set<Promise<void>>()
-  #lookTimer: Timer | undefined
+  #scanTimer: Timer | undefined
   #storeTimer: Timer | undefined
   /** When an upload last succeeded, or when work began to queue up. */
   #workedMs: number
   #isClosed = false
 
-  constructor(options: CopyingOptions) {
+  constructor(options: TierUploaderOptions) {
     this.#options = options
     const { env, store, lists, register, bytesPerSecond, isBusy, metrics } = options
     this.#turns = new Turns(env.timers)
-    this.#pace = options.pace ?? TIER_PACE
-    this.#budget = new CopyPace({ env, bytesPerSecond, isBusy })
+    this.#pace = options.pace ?? TIER_INTERVALS
+    this.#budget = new TierUploadThrottle({ env, bytesPerSecond, isBusy })
     this.#outage = new StoreOutage(env, this.#pace)
-    this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LINE_MS })
+    this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
     this.#workedMs = env.clock.monotonicMs()
     this.#metrics = new CopyMetrics(metrics, {
       lags: () => this.#lags(),
@@ -106,7 +106,7 @@ export class Copying {
       pace: (bytes) => this.#budget.take(bytes),
       onRepaired: () => this.#metrics.repairedObjects.add(),
     })
-    this.#disposal = new Disposal({
+    this.#disposal = new DelayedObjectDeleter({
       env,
       store,
       lists,
@@ -120,7 +120,7 @@ export class Copying {
   }
 
   start(): void {
-    this.#lookLater(0)
+    this.#scheduleScan(0)
   }
 
   /** Uploads the partition's missing objects again from this node's disk, whether or not it leads. */
@@ -131,7 +131,7 @@ export class Copying {
   /** Resolves when no upload is running, or after `CLOSE_MS`. Slower store requests finish on their own, without effect. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#lookTimer?.cancel()
+    this.#scanTimer?.cancel()
     this.#storeTimer?.cancel()
     this.#queue.clear()
     for (const { writer } of this.#led.values()) writer.stop()
@@ -143,32 +143,32 @@ export class Copying {
 
   // Finding partitions with work to do.
 
-  #lookLater(ms: number): void {
+  #scheduleScan(ms: number): void {
     if (this.#isClosed) return
-    this.#lookTimer = this.#options.env.timers.after(ms, () => {
-      this.#look()
+    this.#scanTimer = this.#options.env.timers.after(ms, () => {
+      this.#scanPartitions()
         .catch((error: unknown) => {
           const fields = { error: textOf(error) }
           this.#options.env.log.error('the search for segments to upload failed; retrying', fields)
         })
-        .finally(() => this.#lookLater(this.#pace.lookMs))
+        .finally(() => this.#scheduleScan(this.#pace.lookMs))
     })
   }
 
-  async #look(): Promise<void> {
+  async #scanPartitions(): Promise<void> {
     const here = new Set<LogId>()
     for await (const partition of this.#turns.each(this.#options.partitions())) {
       if (this.#isClosed) return
       const { role, id } = partition.log
       if (role.kind !== 'leader' || !role.established) continue
       here.add(id)
-      this.#lookAt(partition)
+      this.#scanPartition(partition)
     }
     for (const [id, led] of this.#led) if (!here.has(id) || !led.writer.leads) this.#leave(id, led)
     this.#begin()
   }
 
-  #lookAt(partition: CopiedPartition): void {
+  #scanPartition(partition: UploadablePartition): void {
     const { log, copies } = partition
     let led = this.#led.get(log.id)
     if (led !== undefined && !led.writer.leads) {
@@ -189,7 +189,7 @@ export class Copying {
     this.#queueIfDue(led)
   }
 
-  #writerOptions({ log, topic, transactions }: CopiedPartition): TierWriterOptions {
+  #writerOptions({ log, topic, transactions }: UploadablePartition): TierWriterOptions {
     const { env, clusterId, store, lists, register, limits } = this.#options
     return {
       env,
@@ -214,14 +214,14 @@ export class Copying {
   }
 
   /** Stops the partition's writer. A running writer stops by itself and is cleaned up then. */
-  #leave(id: LogId, led: Led): void {
+  #leave(id: LogId, led: LedPartition): void {
     led.writer.stop()
     if (this.#led.get(id) === led) this.#led.delete(id)
     this.#queue.delete(led)
     if (led.state !== 'running') led.writer.end()
   }
 
-  #queueIfDue(led: Led): void {
+  #queueIfDue(led: LedPartition): void {
     if (led.state !== 'resting' || this.#isClosed) return
     if (led.notBeforeMs > this.#options.env.clock.monotonicMs()) return
     if (!led.writer.isDue(led.copies)) return
@@ -251,7 +251,7 @@ export class Copying {
   }
 
   #atOnce(): number {
-    return this.#outage.lasts ? 1 : AT_ONCE
+    return this.#outage.isActive ? 1 : AT_ONCE
   }
 
   #beginLater(ms: number): void {
@@ -259,7 +259,7 @@ export class Copying {
     this.#storeTimer = this.#options.env.timers.after(ms, () => this.#begin())
   }
 
-  async #run(led: Led): Promise<void> {
+  async #run(led: LedPartition): Promise<void> {
     const { writer } = led
     try {
       const didSomething = await writer.run(led.copies)
@@ -276,13 +276,13 @@ export class Copying {
   }
 
   #onStoreWorked(): void {
-    if (!this.#outage.lasts) return
+    if (!this.#outage.isActive) return
     this.#outage.worked()
     this.#quietLog.forget('store')
     this.#options.env.log.info('uploads to tiered storage have resumed', {})
   }
 
-  #onFailed(led: Led, error: unknown): void {
+  #onFailed(led: LedPartition, error: unknown): void {
     if (error instanceof CopyingOver || !led.writer.leads) return
     this.#metrics.failures.add()
     led.failures++
@@ -296,10 +296,10 @@ export class Copying {
       // An outage is not the partition's fault, so it gets no backoff of its own.
       if (isAway) return
     }
-    led.notBeforeMs = env.clock.monotonicMs() + pauseMs(led.failures, this.#pace, env.random)
+    led.notBeforeMs = env.clock.monotonicMs() + outageBackoffMs(led.failures, this.#pace, env.random)
     if (!isExpected(error)) {
       env.log.error('an upload to tiered storage failed unexpectedly; retrying', fields)
-    } else if (led.failures > FAILURES_UNTOLD || isCorrupt(error)) {
+    } else if (led.failures > UNLOGGED_FAILURES || isCorrupt(error)) {
       this.#quietLog.warn('uploads of a partition are failing; retrying', fields)
     }
   }

@@ -4,7 +4,7 @@
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 
-export class HeldStart {
+export class CommittedLogStart {
   readonly #log: Pick<ReplicatedLog, 'advanceLogStart' | 'logStart'>
   #asked = asOffset(0)
   #offset = asOffset(0)

@@ -4,7 +4,7 @@
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ByteRange, ObjectBody } from '../../objects/object-store.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { baseOffsetAt, batchesIn, type BatchSummary, summarizeBatch } from '../../records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, type BatchSummary, summarizeBatch } from '../../records/batch-header.ts'
 import { SegmentIndex } from '../../storage/indexes/segment-index.ts'
 import { INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
 
@@ -23,7 +23,7 @@ interface SentPiece {
   readonly next: Offset
 }
 
-export interface BodyRange {
+export interface SegmentUploadRange {
   /** The base offset of the first batch. */
   readonly from: Offset
   /** The offset to start reading the log at. It differs from `from` if the log start offset lies inside the first batch. */
@@ -40,14 +40,18 @@ export class SegmentBody implements ObjectBody {
   firstTimestampMs = -1
   maxTimestampMs = -1
   readonly #log: Pick<ReplicatedLog, 'id' | 'read'>
-  readonly #range: BodyRange
+  readonly #range: SegmentUploadRange
   readonly #pace: (bytes: number) => Promise<void>
   /** The positions at which reads started, ascending. A retried upload part resumes from one of them. */
   readonly #reads: { readonly position: number; readonly from: Offset }[]
   #piece: SentPiece
 
   /** `pace` is awaited with the number of bytes after each read, and throws to cancel the upload. */
-  constructor(log: Pick<ReplicatedLog, 'id' | 'read'>, range: BodyRange, pace: (bytes: number) => Promise<void>) {
+  constructor(
+    log: Pick<ReplicatedLog, 'id' | 'read'>,
+    range: SegmentUploadRange,
+    pace: (bytes: number) => Promise<void>,
+  ) {
     this.#log = log
     this.#range = range
     this.#pace = pace
@@ -100,7 +104,7 @@ export class SegmentBody implements ObjectBody {
     let position = begin.position
     let expected = position === 0 ? this.#range.from : begin.from
     for (const chunk of chunks) {
-      for (const at of batchesIn(chunk)) {
+      for (const at of batchPositionsIn(chunk)) {
         const batch = summarizeBatch(chunk, at)
         if (batch.baseOffset !== expected) {
           throw new LogChanged(`${this.#log.id}: a batch at ${batch.baseOffset}, not ${expected}`)
@@ -120,11 +124,11 @@ export class SegmentBody implements ObjectBody {
 }
 
 /** Reads a range once to find its size and first offset. If it starts inside a batch, the whole batch is included. */
-export async function measured(
+export async function measureUploadRange(
   log: Pick<ReplicatedLog, 'read'>,
-  range: Pick<BodyRange, 'readFrom' | 'to'>,
+  range: Pick<SegmentUploadRange, 'readFrom' | 'to'>,
   pace: (bytes: number) => Promise<void>,
-): Promise<BodyRange> {
+): Promise<SegmentUploadRange> {
   let first: Offset | undefined
   let bytes = 0
   for (let at = range.readFrom; at < range.to;) {

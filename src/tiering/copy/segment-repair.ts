@@ -7,10 +7,10 @@ import type { LogId, Offset } from '../../base/brand.ts'
 import { stackOfError } from '../../base/error-text.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
-import { type ObjectStore, ObjectStoreError, PIECE_BYTES } from '../../objects/object-store.ts'
+import { type ObjectStore, ObjectStoreError, BODY_READ_BYTES_MAX } from '../../objects/object-store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { encodeAbortedIndex } from '../aborted-index.ts'
-import type { CopiedLog } from './copy-tier.ts'
+import type { UploadableLog } from './copy-tier.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { tieredPartitionOf } from '../object-names.ts'
 import { LogChanged, SegmentBody } from './segment-body.ts'
@@ -24,7 +24,7 @@ const LOG_INTERVAL_MS = 3_600_000
 
 export interface LocalReplica {
   readonly topic: string
-  readonly log: CopiedLog
+  readonly log: UploadableLog
   readonly transactions: LogTransactions
 }
 
@@ -116,8 +116,8 @@ export class SegmentRepair {
     }
     if (extrasProblem === undefined) return
     // Reading the records builds their indexes.
-    for (let at = body.index.coveredTo; at < bytes; at += PIECE_BYTES) {
-      await body.read({ from: at, to: Math.min(at + PIECE_BYTES, bytes) })
+    for (let at = body.index.coveredTo; at < bytes; at += BODY_READ_BYTES_MAX) {
+      await body.read({ from: at, to: Math.min(at + BODY_READ_BYTES_MAX, bytes) })
     }
     await store.put(segment.extras, inMemoryBody(await extrasOf(replica, segment, body)))
     this.#repaired(replica, segment.extras, extrasProblem)
@@ -144,7 +144,7 @@ export class SegmentRepair {
 
 const nameOf = ({ topic, log }: LocalReplica): string => `${topic}-${tieredPartitionOf(log.id).partition}`
 
-const firstOnDisk = ({ localStart, logStart }: CopiedLog): Offset =>
+const firstOnDisk = ({ localStart, logStart }: UploadableLog): Offset =>
   (localStart > logStart ? localStart : logStart) as Offset
 
 async function abortedListProblem(

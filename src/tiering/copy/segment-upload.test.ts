@@ -7,9 +7,9 @@ import type { ObjectBody } from '../../objects/object-store.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import { dumpOffsetIndex, dumpSegment, dumpTimeIndex } from '../../storage/dump.ts'
 import type { SegmentInfo, StoredLog } from '../../storage/store.ts'
-import { append, create, World } from '../../storage/testing/world.ts'
+import { append, create, StoreTestMachine } from '../../storage/testing/world.ts'
 import { abortedBetween } from '../aborted-index.ts'
-import { NewObjectNames } from '../object-names.ts'
+import { TierObjectNamer } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
 import { decodeExtras, decodeExtrasOf } from '../segment-extras.ts'
 import { SegmentUpload } from './segment-upload.ts'
@@ -20,7 +20,7 @@ const LARGE_LOG = { segmentBytes: 500_000, segmentMs: 1e9, indexIntervalBytes: 4
 const PAYLOAD = 20_000
 
 async function filled(aborted: readonly AbortedRange[] = []) {
-  const world = new World()
+  const world = new StoreTestMachine()
   const storage = await world.open({ dirtyBytesMax: 1 << 20, queuedBytesMax: 1 << 24 })
   const log = create(storage, 'a', LARGE_LOG)
   for (let i = 0; i < 60; i++) append(log, PAYLOAD, 1000 + ((i * 7) % 60))
@@ -38,7 +38,7 @@ async function filled(aborted: readonly AbortedRange[] = []) {
     transactions,
     abortMarkersMax: 2,
     store,
-    names: new NewObjectNames(TIERED_PARTITION, asLeaderEpoch(1), world.env.random),
+    names: new TierObjectNamer(TIERED_PARTITION, asLeaderEpoch(1), world.env.random),
     pace: async (bytes) => void (paced.bytes += bytes),
     onFailed: (names) => void failed.push(...names),
   })
@@ -46,7 +46,7 @@ async function filled(aborted: readonly AbortedRange[] = []) {
   return { world, log, store, failed, paced, run, transactions }
 }
 
-const bytesOf = (world: World, log: StoredLog, of: Pick<SegmentInfo, 'baseOffset' | 'endOffset'>) =>
+const bytesOf = (world: StoreTestMachine, log: StoredLog, of: Pick<SegmentInfo, 'baseOffset' | 'endOffset'>) =>
   world
     .do(Promise.resolve(log.read({ from: of.baseOffset, below: of.endOffset, maxBytes: 1e7 })))
     .then(({ chunks }) => Buffer.concat(chunks))

@@ -7,12 +7,12 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { encodeAbortedIndex } from '../aborted-index.ts'
 import type { TieredSegment } from '../manifest.ts'
-import type { NewObjectNames } from '../object-names.ts'
-import { type BodyRange, LogChanged, measured, SegmentBody } from './segment-body.ts'
+import type { TierObjectNamer } from '../object-names.ts'
+import { type SegmentUploadRange, LogChanged, measureUploadRange, SegmentBody } from './segment-body.ts'
 import { encodeExtras } from '../segment-extras.ts'
 
 /** The range to upload: a whole local segment, or its remainder after a tiered segment that another replica uploaded. */
-export interface CopiedPart {
+export interface SegmentPartToUpload {
   readonly from: Offset
   readonly of: SegmentInfo
   /** True for the tier's first segment, whose first batch may start below the log start offset. */
@@ -36,7 +36,7 @@ export interface SegmentUploadOptions {
   /** For tests. */
   readonly abortMarkersMax?: number
   readonly store: Pick<ObjectStore, 'put'>
-  readonly names: Pick<NewObjectNames, 'segment'>
+  readonly names: Pick<TierObjectNamer, 'segment'>
   /** The rate limiter. Awaited with the number of bytes after each read, and throws to cancel the upload. */
   readonly pace: (bytes: number) => Promise<void>
   /** Called after a failure with the names of the objects that may have been written. */
@@ -53,7 +53,7 @@ export class SegmentUpload {
   }
 
   /** Fails with StoreError, ObjectStoreError, LogChanged, and as `pace` does. */
-  async run(part: CopiedPart): Promise<TieredSegment> {
+  async run(part: SegmentPartToUpload): Promise<TieredSegment> {
     try {
       const { to, aborted } = await this.#abortedIn(part)
       const range = await this.#rangeOf(part, to)
@@ -68,7 +68,7 @@ export class SegmentUpload {
   }
 
   /** Returns the offset at which the upload ends, and the aborted transactions that overlap it. */
-  async #abortedIn({ from, of }: CopiedPart) {
+  async #abortedIn({ from, of }: SegmentPartToUpload) {
     const { log, transactions, abortMarkersMax = ABORT_MARKERS_MAX } = this.#options
     const all = await transactions.abortedIn(from, of.endOffset)
     // The list is final only if every transaction that began before the segment's end has a committed marker.
@@ -80,14 +80,14 @@ export class SegmentUpload {
     return { to, aborted: all.filter(({ firstOffset }) => firstOffset < to) }
   }
 
-  async #rangeOf({ from, of }: CopiedPart, to: Offset): Promise<BodyRange> {
+  async #rangeOf({ from, of }: SegmentPartToUpload, to: Offset): Promise<SegmentUploadRange> {
     const range = { readFrom: from, to }
     const isWhole = from === of.baseOffset && to === of.endOffset
     if (isWhole && !this.#measuresAll) return { ...range, from, bytes: of.bytes }
-    return measured(this.#options.log, range, this.#options.pace)
+    return measureUploadRange(this.#options.log, range, this.#options.pace)
   }
 
-  async #copy(range: BodyRange, aborted: readonly AbortedRange[], isFirst: boolean): Promise<TieredSegment> {
+  async #copy(range: SegmentUploadRange, aborted: readonly AbortedRange[], isFirst: boolean): Promise<TieredSegment> {
     const { log, store, names, pace, onFailed } = this.#options
     const { records, extras } = names.segment(range.from)
     const body = new SegmentBody(log, range, pace)

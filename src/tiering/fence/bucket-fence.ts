@@ -20,8 +20,8 @@ import type { DirectoryMark } from './directory-mark.ts'
 import {
   foreignMarker,
   listMarkers,
-  type Marker,
-  type MarkerStore,
+  type LeaseMarker,
+  type LeaseMarkerStore,
   newestGeneration,
   publishMarker,
 } from './lease-markers.ts'
@@ -46,7 +46,7 @@ export interface LeaseMetadata {
 export interface BucketFenceOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
   /** The cluster's folder in the store, accessed without the fence. */
-  readonly store: MarkerStore
+  readonly store: LeaseMarkerStore
   readonly metadata: LeaseMetadata
   readonly mark: Pick<DirectoryMark, 'adopt' | 'isCopy'>
   readonly metrics: Metrics
@@ -72,9 +72,9 @@ const REMEDY =
 
 /** The markers in the bucket, and the lease that they were compared with. */
 interface Listing {
-  readonly markers: readonly Marker[]
+  readonly markers: readonly LeaseMarker[]
   readonly lease: BucketLease | undefined
-  readonly foreign: Marker | undefined
+  readonly foreign: LeaseMarker | undefined
 }
 
 export class BucketFence {
@@ -154,7 +154,7 @@ export class BucketFence {
 
   /** Checks the lease markers in the bucket now. Throws ObjectStoreError. */
   check(): Promise<FenceStatus> {
-    this.#queued ??= this.#inTurn(() => {
+    this.#queued ??= this.#serialized(() => {
       this.#queued = undefined
       return this.#check({ renews: false })
     })
@@ -164,7 +164,7 @@ export class BucketFence {
   /** Takes the lease at an operator's request, which fences every other copy of the cluster. Throws ObjectStoreError. */
   claim(): Promise<FenceStatus> {
     const { env, store, metadata } = this.#options
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       await this.#begin()
       if (!metadata.supportsLease) throw new ObjectStoreError('refused', TOO_EARLY)
       const markers = await listMarkers(store)
@@ -209,8 +209,8 @@ export class BucketFence {
 
   async #tick(): Promise<void> {
     try {
-      if (!this.#wantsLease) return await this.#inTurn(() => this.#markOriginal())
-      await this.#inTurn(() => this.#check({ renews: this.#generation === this.#tickGeneration }))
+      if (!this.#wantsLease) return await this.#serialized(() => this.#markOriginal())
+      await this.#serialized(() => this.#check({ renews: this.#generation === this.#tickGeneration }))
     } catch (error) {
       if (this.#isClosed) return
       const message = 'the bucket lease could not be checked; retrying'
@@ -229,7 +229,7 @@ export class BucketFence {
     })
   }
 
-  #inTurn<T>(run: () => Promise<T>): Promise<T> {
+  #serialized<T>(run: () => Promise<T>): Promise<T> {
     const result = this.#last.then(run, run)
     this.#last = result
     return result
@@ -311,7 +311,7 @@ export class BucketFence {
   }
 
   /** Returns false if another node renewed first, or the outcome is unknown. */
-  async #renew(lease: BucketLease | undefined, listed: readonly Marker[]): Promise<boolean> {
+  async #renew(lease: BucketLease | undefined, listed: readonly LeaseMarker[]): Promise<boolean> {
     // Publish the current marker first, so that failed writes never leave the bucket more than one generation behind.
     const markers = await this.#publish(lease, listed)
     const renewed = await this.#commit(lease, (lease?.generation ?? 0) + 1)
@@ -319,7 +319,7 @@ export class BucketFence {
     return renewed !== undefined
   }
 
-  async #publish(lease: BucketLease | undefined, listed: readonly Marker[]): Promise<readonly Marker[]> {
+  async #publish(lease: BucketLease | undefined, listed: readonly LeaseMarker[]): Promise<readonly LeaseMarker[]> {
     this.#requireRunning()
     return lease === undefined ? listed : publishMarker(this.#options.store, lease, listed)
   }

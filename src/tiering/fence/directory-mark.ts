@@ -3,7 +3,7 @@
 // are not recognized here.
 
 import type { Disk } from '../../env/disk.ts'
-import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'
+import { readFileIfExists, writeFileAtomically } from '../../storage/files.ts'
 
 export const MARK_FILE = 'bucket-lease.json'
 
@@ -29,7 +29,7 @@ export class DirectoryMark {
     if (this.#state === 'own') return
     const disk = this.#disk
     // The inode number is known only once the file exists, and the rename preserves it.
-    await writeFileWhole(disk, this.#directory, MARK_FILE, new Uint8Array(), async () => {
+    await writeFileAtomically(disk, this.#directory, MARK_FILE, new Uint8Array(), async () => {
       const temporary = `${this.#directory}/${MARK_FILE}.tmp`
       const content = contentOf(await disk.fileId(temporary))
       const file = await disk.open(temporary, 'write')
@@ -44,7 +44,7 @@ export class DirectoryMark {
 
   async #read(): Promise<'absent' | 'own' | 'copied'> {
     const path = `${this.#directory}/${MARK_FILE}`
-    const bytes = await readFileIfThere(this.#disk, path)
+    const bytes = await readFileIfExists(this.#disk, path)
     if (bytes === undefined) return 'absent'
     const isOwn = new TextDecoder().decode(bytes) === contentOf(await this.#disk.fileId(path))
     return isOwn ? 'own' : 'copied'

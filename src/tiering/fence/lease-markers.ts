@@ -11,17 +11,17 @@ const GENERATION_DIGITS = 15
 const NAME = /^lease\/(\d{15})-([0-9a-f]{16})$/
 const CONTENT = new TextEncoder().encode('{"format":"chronik-bucket-lease","version":1}\n')
 
-export type MarkerStore = Pick<ObjectStore, 'delete' | 'get' | 'list' | 'put'>
+export type LeaseMarkerStore = Pick<ObjectStore, 'delete' | 'get' | 'list' | 'put'>
 
-export interface Marker {
+export interface LeaseMarker {
   readonly name: string
   readonly generation: number
   readonly id: string
 }
 
 /** Fails with ObjectStoreError. */
-export async function listMarkers(store: MarkerStore): Promise<readonly Marker[]> {
-  const markers: Marker[] = []
+export async function listMarkers(store: LeaseMarkerStore): Promise<readonly LeaseMarker[]> {
+  const markers: LeaseMarker[] = []
   let after: string | undefined
   do {
     const { objects, more } = await store.list(LEASE_FOLDER, after)
@@ -34,11 +34,14 @@ export async function listMarkers(store: MarkerStore): Promise<readonly Marker[]
   return markers
 }
 
-export const newestGeneration = (markers: readonly Marker[]): number =>
+export const newestGeneration = (markers: readonly LeaseMarker[]): number =>
   markers.reduce((newest, { generation }) => Math.max(newest, generation), 0)
 
 /** Returns a marker of the newest generation that this cluster's lease did not write. Older markers are superseded, whoever wrote them. */
-export function foreignMarker(markers: readonly Marker[], lease: BucketLease | undefined): Marker | undefined {
+export function foreignMarker(
+  markers: readonly LeaseMarker[],
+  lease: BucketLease | undefined,
+): LeaseMarker | undefined {
   const newest = newestGeneration(markers)
   const ownId = lease?.ids[lease.generation - newest]
   return markers.find(({ generation, id }) => generation === newest && id !== ownId)
@@ -49,10 +52,10 @@ export function foreignMarker(markers: readonly Marker[], lease: BucketLease | u
  * what is left of `listed`, with the lease's marker. Fails with ObjectStoreError.
  */
 export async function publishMarker(
-  store: MarkerStore,
+  store: LeaseMarkerStore,
   { generation, ids: [id] }: BucketLease,
-  listed: readonly Marker[],
-): Promise<readonly Marker[]> {
+  listed: readonly LeaseMarker[],
+): Promise<readonly LeaseMarker[]> {
   assert(id !== undefined, 'a bucket lease without an id')
   const name = `${LEASE_FOLDER}${String(generation).padStart(GENERATION_DIGITS, '0')}-${id}`
   const others = listed.filter((marker) => marker.name !== name)

@@ -5,7 +5,7 @@
 import { messageOfError } from '../../base/error-text.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Env, Timer } from '../../env/env.ts'
-import { isDiskError, unlinkIfThere } from '../../storage/files.ts'
+import { isDiskError, unlinkIfExists } from '../../storage/files.ts'
 
 type CacheEnv = Pick<Env, 'disk' | 'timers' | 'log'>
 
@@ -25,7 +25,7 @@ interface CacheFile {
 /** Four times the free space that the log storage reserves. */
 const FREE_BYTES_MIN = 1024 ** 3
 /** How often the free disk space is checked while the cache has files. */
-const LOOK_MS = 2_000
+const FREE_SPACE_CHECK_MS = 2_000
 /** How long writes pause after a failure. */
 const PAUSE_MS = 30_000
 
@@ -40,7 +40,7 @@ export class CacheFiles {
   #isBusy = true
   /** True once the files of an earlier process have been deleted. */
   #isEmptied = false
-  #look: Timer | undefined
+  #freeSpaceTimer: Timer | undefined
   #pause: Timer | undefined
   #closed = false
 
@@ -75,7 +75,7 @@ export class CacheFiles {
   }
 
   /** Whether a write would be accepted now. A cache need not keep everything, and one write at a time limits its disk load. */
-  get takes(): boolean {
+  get acceptsWrites(): boolean {
     return !this.#isBusy && !this.#closed
   }
 
@@ -84,22 +84,22 @@ export class CacheFiles {
     return this.#isEmptied && this.#pause === undefined && !this.#closed && this.#options.bytesMax > 0
   }
 
-  /** Call only while `takes` is true. Never rejects, and drops the content if there is no space. */
+  /** Call only while `acceptsWrites` is true. Never rejects, and drops the content if there is no space. */
   async write(key: string, content: Uint8Array): Promise<void> {
     const { disk } = this.#env
     const { directory, bytesMax } = this.#options
     const path = `${directory}/${this.#names++}`
     this.#isBusy = true
     try {
-      await this.#makeRoom(bytesMax - content.length)
-      if (!(await this.#isRoomy(content.length))) return
+      await this.#evictDownTo(bytesMax - content.length)
+      if (!(await this.#hasFreeSpace(content.length))) return
       await writeNew(disk, path, content)
       this.#files.set(key, { path, bytes: content.length })
       this.#bytes += content.length
-      this.#look ??= this.#env.timers.after(LOOK_MS, () => void this.#lookForRoom())
+      this.#freeSpaceTimer ??= this.#env.timers.after(FREE_SPACE_CHECK_MS, () => void this.#checkFreeSpace())
       if (this.#pause === undefined) this.#isBusy = false
     } catch (error) {
-      await unlinkIfThere(disk, path).catch(() => {})
+      await unlinkIfExists(disk, path).catch(() => {})
       this.#failed(error)
     }
   }
@@ -133,7 +133,7 @@ export class CacheFiles {
     this.#files.delete(key)
     this.#bytes -= found.bytes
     try {
-      await unlinkIfThere(this.#env.disk, found.path)
+      await unlinkIfExists(this.#env.disk, found.path)
     } catch (error) {
       this.#failed(error)
     }
@@ -141,11 +141,11 @@ export class CacheFiles {
 
   close(): void {
     this.#closed = true
-    this.#look?.cancel()
+    this.#freeSpaceTimer?.cancel()
     this.#pause?.cancel()
   }
 
-  async #makeRoom(bytesMax: number): Promise<void> {
+  async #evictDownTo(bytesMax: number): Promise<void> {
     for (const key of this.#files.keys()) {
       if (this.#bytes <= bytesMax) return
       await this.remove(key)
@@ -153,25 +153,25 @@ export class CacheFiles {
   }
 
   /** Whether the file system has space for `bytes` more. If not, evicts files to free it and pauses writes. */
-  async #isRoomy(bytes: number): Promise<boolean> {
+  async #hasFreeSpace(bytes: number): Promise<boolean> {
     const { directory, freeBytesMin } = this.#options
     const missing = freeBytesMin + bytes - (await this.#env.disk.freeBytes(directory))
     if (missing <= 0) return true
-    await this.#makeRoom(Math.max(0, this.#bytes - missing))
-    this.#rest()
+    await this.#evictDownTo(Math.max(0, this.#bytes - missing))
+    this.#pauseWrites()
     return false
   }
 
-  async #lookForRoom(): Promise<void> {
+  async #checkFreeSpace(): Promise<void> {
     try {
-      await this.#isRoomy(0)
+      await this.#hasFreeSpace(0)
     } catch (error) {
       this.#failed(error)
     }
-    this.#look =
+    this.#freeSpaceTimer =
       this.#files.size === 0 || this.#closed
         ? undefined
-        : this.#env.timers.after(LOOK_MS, () => void this.#lookForRoom())
+        : this.#env.timers.after(FREE_SPACE_CHECK_MS, () => void this.#checkFreeSpace())
   }
 
   #failed(error: unknown): void {
@@ -179,10 +179,10 @@ export class CacheFiles {
     if (this.#pause === undefined && !isDiskError(error, 'ENOSPC')) {
       this.#env.log.warn('the tiered read cache cannot write to disk', { error: messageOfError(error) })
     }
-    this.#rest()
+    this.#pauseWrites()
   }
 
-  #rest(): void {
+  #pauseWrites(): void {
     if (this.#closed) return
     this.#isBusy = true
     this.#pause?.cancel()

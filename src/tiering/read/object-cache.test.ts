@@ -72,7 +72,7 @@ test('memory and disk stay within their bounds, and what is on disk is not fetch
   const names = Array.from({ length: 60 }, (_, i) => `o${i}`)
   for (const name of names) {
     await settle(world.read(name, 'a'))
-    cache.spend(world.part(name))
+    cache.markConsumed(world.part(name))
     await world.pass(50)
     assert.ok((value('chronik_remote_cache_bytes', 'memory') as number) <= 8 * PART)
     assert.ok((value('chronik_remote_cache_bytes', 'disk') as number) <= 20 * PART)
@@ -95,7 +95,7 @@ test('a full disk shrinks the cache, and the cache frees its files when disk spa
   const readAll = async () => {
     for (let i = 0; i < 20; i++) {
       await settle(world.read(`o${i}`, 'a'))
-      cache.spend(world.part(`o${i}`))
+      cache.markConsumed(world.part(`o${i}`))
       await world.pass(50)
     }
   }

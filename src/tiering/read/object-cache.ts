@@ -28,7 +28,7 @@ export interface ObjectCacheOptions {
   readonly requestsMax: () => number
 }
 
-interface Kept {
+interface CachedPart {
   readonly part: ObjectPart
   readonly content: Uint8Array
   /** True if the part was read ahead and no reader has used it yet. */
@@ -39,12 +39,12 @@ interface Kept {
 }
 
 /** Receives a part's content. It must copy what it needs synchronously, because the memory is released afterwards. */
-export type UsePart = (content: Uint8Array) => void
+export type PartConsumer = (content: Uint8Array) => void
 
-interface Coming {
+interface PendingPart {
   /** Resolves once the part has arrived and all `users` have been called. */
   readonly used: Promise<void>
-  readonly users: UsePart[]
+  readonly users: PartConsumer[]
   /** The store request, or undefined if the part is being read from disk. */
   readonly request: ObjectRequest | undefined
 }
@@ -61,13 +61,13 @@ const UNREAD_MS_MAX = 5_000
 export class ObjectCache {
   readonly #options: ObjectCacheOptions
   readonly #requests: ObjectRequests
-  readonly #coming = new Map<string, Coming>()
+  readonly #pending = new Map<string, PendingPart>()
   /** Least recently used first. */
-  readonly #kept = new Map<string, Kept>()
+  readonly #kept = new Map<string, CachedPart>()
   /** Parts that were read to their end, which are evicted first. */
-  readonly #spent = new Map<string, Kept>()
+  readonly #spent = new Map<string, CachedPart>()
   #keptBytes = 0
-  #comingBytes = 0
+  #pendingBytes = 0
   /** The bytes being written from memory to disk, at most one part at a time. */
   #savingBytes = 0
   /** The earliest time at which the next fully read part may be saved to disk. */
@@ -79,19 +79,19 @@ export class ObjectCache {
     this.#options = options
     this.#requests = new ObjectRequests(options.requestsMax)
     options.metrics.watch({
-      memoryBytes: () => this.#keptBytes + this.#comingBytes,
+      memoryBytes: () => this.#keptBytes + this.#pendingBytes,
       diskBytes: () => options.files.bytes,
     })
   }
 
   /** Whether the part is in memory. */
-  isHere(part: ObjectPart): boolean {
+  isInMemory(part: ObjectPart): boolean {
     const key = keyOf(part)
     return this.#kept.has(key) || this.#spent.has(key)
   }
 
   /** Resolves once `use` has been called with the part. Requests are queued fairly by `caller`. Throws ObjectStoreError. */
-  async read(part: ObjectPart, caller: string, use: UsePart): Promise<void> {
+  async read(part: ObjectPart, caller: string, use: PartConsumer): Promise<void> {
     const { metrics } = this.#options
     const key = keyOf(part)
     const kept = this.#spent.get(key) ?? this.#kept.get(key)
@@ -100,7 +100,7 @@ export class ObjectCache {
       this.#use(key, kept)
       return use(kept.content)
     }
-    const { used, users, request } = this.#coming.get(key) ?? this.#load(key, part, caller)
+    const { used, users, request } = this.#pending.get(key) ?? this.#load(key, part, caller)
     users.push(use)
     if (request === undefined) return used
     if (request.begun) request.isAwaited = true
@@ -111,7 +111,7 @@ export class ObjectCache {
   /** Prefetches a part that will be needed soon, as memory allows. */
   readAhead(part: ObjectPart, caller: string): void {
     const key = keyOf(part)
-    if (this.isHere(part) || this.#coming.has(key) || this.#options.files.has(key)) return
+    if (this.isInMemory(part) || this.#pending.has(key) || this.#options.files.has(key)) return
     const { used, request } = this.#fetch(key, part)
     // Ignore a failure, because a reader that needs the part fetches it again.
     used.catch(() => {})
@@ -125,14 +125,14 @@ export class ObjectCache {
       begun: false,
       isAwaited: true,
       hasRoom: () => true,
-      refuse: () => reject(crowded()),
+      refuse: () => reject(queueFullError()),
       run: () => this.#get(name).then(resolve, reject),
     })
     return this.#timed(promise)
   }
 
   /** Marks a part as fully read, so that it is evicted first. Other readers may still use it. */
-  spend(part: ObjectPart): void {
+  markConsumed(part: ObjectPart): void {
     const key = keyOf(part)
     const kept = this.#kept.get(key)
     if (kept === undefined || kept.isUnread) return
@@ -155,7 +155,7 @@ export class ObjectCache {
     this.#options.files.close()
   }
 
-  #use(key: string, kept: Kept): void {
+  #use(key: string, kept: CachedPart): void {
     this.#spent.delete(key)
     this.#kept.delete(key)
     this.#kept.set(key, kept)
@@ -165,15 +165,15 @@ export class ObjectCache {
     this.#requests.next()
   }
 
-  #load(key: string, part: ObjectPart, caller: string): Coming {
+  #load(key: string, part: ObjectPart, caller: string): PendingPart {
     const { files, metrics } = this.#options
     if (!files.has(key)) {
       metrics.missed()
       return this.#fetch(key, part)
     }
-    const users: UsePart[] = []
+    const users: PartConsumer[] = []
     const used = files.read(key).then(async (saved) => {
-      this.#coming.delete(key)
+      this.#pending.delete(key)
       if (saved === undefined) {
         await Promise.all(users.map((use) => this.read(part, caller, use)))
         return
@@ -182,32 +182,32 @@ export class ObjectCache {
       for (const use of users) use(saved)
       this.#keep(key, part, { content: saved, isUnread: false })
     })
-    return this.#come(key, { used, users, request: undefined })
+    return this.#addPending(key, { used, users, request: undefined })
   }
 
-  #fetch(key: string, part: ObjectPart): Coming {
+  #fetch(key: string, part: ObjectPart): PendingPart {
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const users: UsePart[] = []
+    const users: PartConsumer[] = []
     const bytes = part.to - part.from
-    const end = (): void => void this.#coming.delete(key)
+    const end = (): void => void this.#pending.delete(key)
     const request: ObjectRequest = {
       begun: false,
       isAwaited: false,
       hasRoom: () => this.#hasRoom(bytes, request.isAwaited),
       refuse: () => {
         end()
-        reject(crowded())
+        reject(queueFullError())
       },
       run: async () => {
         const isUnread = !request.isAwaited
-        this.#comingBytes += bytes
+        this.#pendingBytes += bytes
         if (isUnread) this.#unreadBytes += bytes
         const fetched = await this.#getPart(part).catch((error: unknown) => {
           reject(error)
           return undefined
         })
         end()
-        this.#comingBytes -= bytes
+        this.#pendingBytes -= bytes
         if (fetched === undefined) {
           if (isUnread) this.#unreadBytes -= bytes
           return
@@ -220,11 +220,11 @@ export class ObjectCache {
         resolve()
       },
     }
-    return this.#come(key, { used: promise, users, request })
+    return this.#addPending(key, { used: promise, users, request })
   }
 
-  #come(key: string, coming: Coming): Coming {
-    this.#coming.set(key, coming)
+  #addPending(key: string, coming: PendingPart): PendingPart {
+    this.#pending.set(key, coming)
     return coming
   }
 
@@ -257,12 +257,12 @@ export class ObjectCache {
   #hasRoom(bytes: number, isAwaited: boolean): boolean {
     const { memoryBytesMax } = this.#options
     const half = memoryBytesMax / 2
-    if (this.#comingBytes + bytes > half) return false
+    if (this.#pendingBytes + bytes > half) return false
     if (!isAwaited && this.#unreadBytes + bytes > half) {
       this.#giveUpUnread()
       if (this.#unreadBytes + bytes > half) return false
     }
-    this.#makeRoom(bytes)
+    this.#evict(bytes)
     return this.#excess(bytes) <= 0
   }
 
@@ -276,15 +276,15 @@ export class ObjectCache {
     }
   }
 
-  #keep(key: string, part: ObjectPart, read: Pick<Kept, 'content' | 'isUnread'>): void {
+  #keep(key: string, part: ObjectPart, read: Pick<CachedPart, 'content' | 'isUnread'>): void {
     const sinceMs = this.#options.clock.monotonicMs()
     const kept = { part, sinceMs, isBeingSaved: false, isWrong: false, ...read }
     this.#kept.set(key, kept)
     this.#keptBytes += kept.content.length
-    this.#makeRoom()
+    this.#evict()
   }
 
-  #drop(key: string, kept: Kept): void {
+  #drop(key: string, kept: CachedPart): void {
     if (!this.#spent.delete(key) && !this.#kept.delete(key)) return
     this.#keptBytes -= kept.content.length
     if (kept.isUnread) this.#unreadBytes -= kept.content.length
@@ -293,10 +293,10 @@ export class ObjectCache {
 
   #excess(bytes: number): number {
     const staying = this.#keptBytes - this.#savingBytes
-    return staying + this.#comingBytes + bytes - this.#options.memoryBytesMax
+    return staying + this.#pendingBytes + bytes - this.#options.memoryBytesMax
   }
 
-  #makeRoom(bytes = 0): void {
+  #evict(bytes = 0): void {
     const { files, clock } = this.#options
     const nowMs = clock.monotonicMs()
     for (const all of [this.#spent, this.#kept]) {
@@ -304,7 +304,7 @@ export class ObjectCache {
         if (this.#excess(bytes) <= 0) return
         if (kept.isBeingSaved) continue
         const isSpent = all === this.#spent
-        const mayBeSaved = files.takes && !files.has(key) && (!isSpent || nowMs >= this.#spentFromMs)
+        const mayBeSaved = files.acceptsWrites && !files.has(key) && (!isSpent || nowMs >= this.#spentFromMs)
         if (mayBeSaved) this.#save(key, kept)
         // A part that is not fully read stays in memory until the disk can take it, to avoid fetching it again.
         else if (isSpent || files.has(key) || !files.isWorking) this.#drop(key, kept)
@@ -312,7 +312,7 @@ export class ObjectCache {
     }
   }
 
-  #save(key: string, kept: Kept): void {
+  #save(key: string, kept: CachedPart): void {
     const { files, clock } = this.#options
     kept.isBeingSaved = true
     this.#savingBytes += kept.content.length
@@ -326,7 +326,7 @@ export class ObjectCache {
         void files.remove(key)
         free(kept.content)
       }
-      this.#makeRoom()
+      this.#evict()
       this.#requests.next()
     })
   }
@@ -342,5 +342,5 @@ function free({ buffer, byteLength }: Uint8Array): void {
 
 const keyOf = ({ name, from }: ObjectPart): string => `${name} ${from}`
 
-const crowded = (): ObjectStoreError =>
+const queueFullError = (): ObjectStoreError =>
   new ObjectStoreError('unavailable', 'too many reads are waiting for the object store')

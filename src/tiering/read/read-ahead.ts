@@ -4,7 +4,7 @@ import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
 import { partsBetween } from './tiered-object.ts'
 
-export interface AheadOf {
+export interface ReadAheadRequest {
   readonly segment: TieredSegment
   /** The reader's byte position in the segment's records object. */
   readonly position: number
@@ -16,7 +16,7 @@ export interface AheadOf {
 }
 
 /** Rejects if the next segment cannot be found. */
-export async function readAhead(cache: ObjectCache, ahead: AheadOf): Promise<void> {
+export async function readAhead(cache: ObjectCache, ahead: ReadAheadRequest): Promise<void> {
   const { partBytes, caller } = ahead
   let segment: TieredSegment | undefined = ahead.segment
   let from = ahead.position

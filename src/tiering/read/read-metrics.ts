@@ -1,12 +1,12 @@
 // Metrics for reads from tiered storage.
 
-import { SECONDS } from '../../base/metrics/buckets.ts'
-import type { Counter, Labelled, Metrics } from '../../base/metrics/registry.ts'
+import { SECONDS_BUCKETS } from '../../base/metrics/buckets.ts'
+import type { Counter, LabelledInstruments, Metrics } from '../../base/metrics/registry.ts'
 import type { Histogram } from '../../base/metrics/histogram.ts'
 
 export class TierReadMetrics {
   readonly #metrics: Metrics
-  readonly #found: Labelled<Counter>
+  readonly #found: LabelledInstruments<Counter>
   readonly #missed: Counter
   readonly #requests: Counter
   readonly #bytes: Counter
@@ -31,7 +31,7 @@ export class TierReadMetrics {
     this.#bytes = counter('chronik_remote_read_bytes_total', 'Bytes fetched from the object store for consumers')
     this.#waits = metrics.histogram(
       { name: 'chronik_remote_read_wait_duration_seconds', help: 'Time that tiered reads waited for the object store' },
-      SECONDS,
+      SECONDS_BUCKETS,
     )
   }
 

@@ -6,7 +6,7 @@ import type { ReadHint } from '../../storage/segments/read-batches.ts'
 import type { ScanStart } from '../../storage/indexes/segment-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 
-export interface ReadPlace {
+export interface TierReadPosition {
   /** Undefined at a segment boundary, where the next segment must be looked up. */
   readonly segment: TieredSegment | undefined
   readonly start: ScanStart
@@ -23,10 +23,10 @@ const PLACES_MAX = 64
 /** The most parts to read ahead. The cache's memory may limit it further. */
 const AHEAD_MAX = 16
 
-export class ReadPlaces {
+export class TierReadPositions {
   readonly #log: LogId
   /** Keyed by the next offset to read, oldest first. A reader's previous position is kept, because another may follow right behind it. */
-  #places = new Map<Offset, ReadPlace>()
+  #places = new Map<Offset, TierReadPosition>()
   /** The tier epoch of the positions. They are invalid under another leader's manifest. */
   #epoch = -1
   #readers = 0
@@ -35,12 +35,12 @@ export class ReadPlaces {
     this.#log = log
   }
 
-  at(offset: Offset, state: TierState): ReadPlace | undefined {
+  at(offset: Offset, state: TierState): TierReadPosition | undefined {
     return this.#epoch === state.epoch ? this.#places.get(offset) : undefined
   }
 
   /** Creates the position of a new reader. */
-  begin(segment: TieredSegment, start: ScanStart): ReadPlace {
+  begin(segment: TieredSegment, start: ScanStart): TierReadPosition {
     return { segment, start, ahead: 0, reader: `${this.#log}/${this.#readers++}`, before: undefined }
   }
 
@@ -52,9 +52,9 @@ export class ReadPlaces {
    * Records where a read ended, and returns how many parts to read ahead. The count doubles when the reader had to wait and shrinks
    * slowly otherwise, so it settles at about what the store needs to keep up.
    */
-  wentOn(read: {
+  recordRead(read: {
     readonly from: Offset
-    readonly place: ReadPlace
+    readonly place: TierReadPosition
     readonly segment: TieredSegment
     readonly hint: ReadHint
     readonly state: TierState
@@ -65,7 +65,7 @@ export class ReadPlaces {
     this.#epoch = state.epoch
     const { offset } = hint
     const isAtEnd = hint.position >= segment.bytes || offset >= segment.to
-    const next: ReadPlace = {
+    const next: TierReadPosition = {
       segment: isAtEnd ? undefined : segment,
       start: { position: isAtEnd ? 0 : hint.position, baseOffset: offset },
       ahead: hasWaited ? Math.min(AHEAD_MAX, Math.max(1, place.ahead * 2)) : Math.max(1, place.ahead - 1 / 16),

@@ -9,7 +9,7 @@ import { messageOfError } from '../../base/error-text.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
-import { batchesIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
+import { batchPositionsIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import { scanBatches } from '../../storage/segments/batch-scan.ts'
 import { readBatches } from '../../storage/segments/read-batches.ts'
@@ -19,15 +19,15 @@ import { type ReadRequest, type SegmentInfo, type StoredBytes, StoreError } from
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
 import { tieredPartitionOf } from '../object-names.ts'
-import { type AheadOf, readAhead } from './read-ahead.ts'
+import { type ReadAheadRequest, readAhead } from './read-ahead.ts'
 import type { TieredIndexes } from './read-indexes.ts'
-import { type ReadPlace, ReadPlaces } from './read-places.ts'
+import { type TierReadPosition, TierReadPositions } from './read-places.ts'
 import type { TierList } from '../tier-list.ts'
 import { TieredObject } from './tiered-object.ts'
 import { verifyRange } from '../verify-range.ts'
 
 /** The resources that the tiered readers of a node share. */
-export interface TierReaders {
+export interface TierReaderResources {
   /** The object store, accessed without the cache. */
   readonly store: Pick<ObjectStore, 'get'>
   readonly isFenced: () => boolean
@@ -63,16 +63,16 @@ const START: ScanStart = { position: 0 }
 const END_MAX = asOffset(Infinity)
 
 export class TierReader implements RemoteLog {
-  readonly #shared: TierReaders
+  readonly #shared: TierReaderResources
   readonly #log: TieredLog
-  readonly #places: ReadPlaces
+  readonly #places: TierReadPositions
   /** The tier state whose manifest was last opened. */
   #known: TierState | undefined
 
-  constructor(shared: TierReaders, log: TieredLog) {
+  constructor(shared: TierReaderResources, log: TieredLog) {
     this.#shared = shared
     this.#log = log
-    this.#places = new ReadPlaces(log.id)
+    this.#places = new TierReadPositions(log.id)
   }
 
   get state(): TierState | undefined {
@@ -94,7 +94,7 @@ export class TierReader implements RemoteLog {
   }
 
   read(request: ReadRequest): Promise<StoredBytes> {
-    return this.#trying((state, reading) => this.#read(state, request, reading))
+    return this.#withRetries((state, reading) => this.#read(state, request, reading))
   }
 
   async abortedIn(from: Offset, to: Offset): Promise<readonly AbortedRange[]> {
@@ -102,7 +102,7 @@ export class TierReader implements RemoteLog {
     const aborted =
       this.state === undefined
         ? undefined
-        : await this.#trying((state, reading) => this.#abortedIn(state, { from, to }, reading))
+        : await this.#withRetries((state, reading) => this.#abortedIn(state, { from, to }, reading))
     if (aborted !== undefined) return aborted
     // Not `offset-out-of-range`, which makes consumers reset their position.
     const message = `${this.#log.id} does not have offsets ${from} to ${to - 1} in the object store`
@@ -111,7 +111,7 @@ export class TierReader implements RemoteLog {
 
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined> {
     if (this.state === undefined) return Promise.resolve(undefined)
-    return this.#trying(async (state, reading) => {
+    return this.#withRetries(async (state, reading) => {
       const list = await this.#listFor(state, asOffset(state.end.offset - 1))
       const first = await list.reaching(timestampMs)
       if (first === undefined) return undefined
@@ -128,7 +128,7 @@ export class TierReader implements RemoteLog {
 
   async oldest(wanted: (segment: SegmentInfo) => boolean): Promise<readonly SegmentInfo[]> {
     if (this.state === undefined) return []
-    return this.#trying(async (state) => {
+    return this.#withRetries(async (state) => {
       const found: SegmentInfo[] = []
       const list = await this.#listFor(state, asOffset(state.end.offset - 1))
       for await (const segment of list.from(state.start)) {
@@ -143,14 +143,14 @@ export class TierReader implements RemoteLog {
 
   async maxTimestampMs(): Promise<number> {
     if (this.state === undefined) return -1
-    return this.#trying(async (state) => {
+    return this.#withRetries(async (state) => {
       const { manifest } = await this.#listFor(state, asOffset(state.end.offset - 1))
       const all = [...manifest.pages, ...manifest.segments]
       return all.reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), -1)
     })
   }
 
-  async #trying<T>(body: (state: TierState, reading: Reading) => Promise<T>): Promise<T> {
+  async #withRetries<T>(body: (state: TierState, reading: Reading) => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       const { state } = this
       if (state === undefined) throw this.#notThere('is not in the object store')
@@ -159,7 +159,7 @@ export class TierReader implements RemoteLog {
         return await body(state, reading)
       } catch (error) {
         if (tries === TRIES || !mayBeOld(error)) {
-          this.#tellOf(error, state, reading)
+          this.#logFailure(error, state, reading)
           throw error
         }
         this.#places.clear()
@@ -173,7 +173,7 @@ export class TierReader implements RemoteLog {
     return { log: id, topic: topic(), partition: tieredPartitionOf(id).partition }
   }
 
-  #tellOf(error: unknown, { manifest }: TierState, { segment }: Reading): void {
+  #logFailure(error: unknown, { manifest }: TierState, { segment }: Reading): void {
     if (error instanceof StoreError && error.code === 'offset-out-of-range') return
     const where =
       segment === undefined
@@ -208,9 +208,9 @@ export class TierReader implements RemoteLog {
       )
       this.#checkEpochs(read)
       const { position } = hint
-      object.spendTo(position)
+      object.markConsumedTo(position)
       const { hasWaited } = object
-      const parts = this.#places.wentOn({ from, place, segment, hint, state, hasWaited })
+      const parts = this.#places.recordRead({ from, place, segment, hint, state, hasWaited })
       if (parts > 0) this.#readAhead(state, { segment, position, parts, caller: place.reader })
       return read
     } catch (error) {
@@ -247,7 +247,7 @@ export class TierReader implements RemoteLog {
     return undefined
   }
 
-  async #find(state: TierState, from: Offset, reading: Reading): Promise<ReadPlace> {
+  async #find(state: TierState, from: Offset, reading: Reading): Promise<TierReadPosition> {
     const segment = await this.#segmentAt(state, from)
     reading.segment = segment
     const start = from === segment.from ? { position: 0, baseOffset: from } : await this.#lookUp(segment, from)
@@ -312,7 +312,7 @@ export class TierReader implements RemoteLog {
     return this.#shared.lists.open(known.manifest)
   }
 
-  #readAhead(state: TierState, from: Omit<AheadOf, 'partBytes' | 'next'>): void {
+  #readAhead(state: TierState, from: Omit<ReadAheadRequest, 'partBytes' | 'next'>): void {
     const { cache, partBytes } = this.#shared
     const next = (segment: TieredSegment): Promise<TieredSegment | undefined> =>
       segment.to < state.end.offset ? this.#segmentAt(state, segment.to) : Promise.resolve(undefined)
@@ -327,7 +327,7 @@ export class TierReader implements RemoteLog {
   #checkEpochs({ chunks }: StoredBytes): void {
     const epochs = this.#log.epochs()
     for (const chunk of chunks) {
-      for (const at of batchesIn(chunk)) {
+      for (const at of batchPositionsIn(chunk)) {
         const offset = lastOffsetAt(chunk, at)
         if (leaderEpochAt(chunk, at) === epochs.epochAt(offset)) continue
         throw new StoreError(

@@ -12,10 +12,10 @@ import { ObjectCache } from './object-cache.ts'
 import { TieredIndexes } from './read-indexes.ts'
 import { TierReadMetrics } from './read-metrics.ts'
 import type { TierLists } from '../tier-list.ts'
-import { TierReader, type TieredLog, type TierReaders } from './tier-reader.ts'
+import { TierReader, type TieredLog, type TierReaderResources } from './tier-reader.ts'
 import { CACHED_PART_BYTES } from './tiered-object.ts'
 
-export interface TierReadingOptions {
+export interface TierReadServiceOptions {
   readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log'>
   readonly store: Pick<ObjectStore, 'get'>
   readonly lists: Pick<TierLists, 'open'>
@@ -37,11 +37,11 @@ const LOG_INTERVAL_MS = 60_000
 /** The cache's folder inside the data directory. */
 const CACHE_FOLDER = 'object-cache'
 
-export class TierReading {
-  readonly #shared: TierReaders
+export class TierReadService {
+  readonly #shared: TierReaderResources
 
   /** Cache files left by an earlier process are deleted in the background. */
-  constructor(options: TierReadingOptions) {
+  constructor(options: TierReadServiceOptions) {
     const { env, store, lists, config } = options
     const atStart = config()
     const files = new CacheFiles(env, {

@@ -31,7 +31,7 @@ export class TieredObject implements Pick<DiskFile, 'read'> {
     const parts = partsBetween(this.#segment, { from: position, to: end }, this.#options.partBytes)
     const { cache, caller } = this.#options
     for (const part of parts) this.#read.add(part)
-    if (parts.some((part) => !cache.isHere(part))) this.hasWaited = true
+    if (parts.some((part) => !cache.isInMemory(part))) this.hasWaited = true
     const reads = parts.map((part) => {
       const from = Math.max(position, part.from)
       const to = Math.min(end, part.to)
@@ -44,8 +44,8 @@ export class TieredObject implements Pick<DiskFile, 'read'> {
   }
 
   /** Tells the cache that the parts below `position` have been fully read. */
-  spendTo(position: number): void {
-    for (const part of this.#read) if (part.to <= position) this.#options.cache.spend(part)
+  markConsumedTo(position: number): void {
+    for (const part of this.#read) if (part.to <= position) this.#options.cache.markConsumed(part)
   }
 
   /** Evicts the parts that were read because they are corrupt, so that the next read fetches them again. */

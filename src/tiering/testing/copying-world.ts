@@ -9,12 +9,12 @@ import { Prng } from '../../env/sim/prng.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import type { TierLimits } from '../tier-limits.ts'
-import { Copying } from '../copy/copying.ts'
+import { TierUploader } from '../copy/copying.ts'
 import { decodeManifest, decodePage } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { decodeExtras } from '../segment-extras.ts'
 import { type ChangeFate, TierRegisterDouble } from './tier-register-double.ts'
-import { MemoryObjects, type Planned } from './memory-objects.ts'
+import { MemoryObjects, type InjectedStoreFailure } from './memory-objects.ts'
 import { type TieredReplica, TieredReplicas } from './tiered-replicas.ts'
 import { TierLists } from '../tier-list.ts'
 
@@ -28,7 +28,7 @@ export class CopyingWorld {
   readonly #group = new TieredReplicas(LOG, [300, 450, 700])
   readonly #register = new TierRegisterDouble()
   readonly #store = new MemoryObjects()
-  readonly #nodes: readonly { readonly copying: Copying; readonly hear: () => void }[]
+  readonly #nodes: readonly { readonly copying: TierUploader; readonly hear: () => void }[]
   #isCalm = false
   /** The step until which one replica is cut off. It then becomes leader, and the records that it lacks are lost. */
   #lossAt: number
@@ -51,11 +51,11 @@ export class CopyingWorld {
     }
   }
 
-  #start(replica: TieredReplica): { readonly copying: Copying; readonly hear: () => void } {
+  #start(replica: TieredReplica): { readonly copying: TierUploader; readonly hear: () => void } {
     const { hear, ...register } = this.#register.node()
     replica.beforeRead = () => this.#step()
     const log = FakeLogger.failingAt('error')
-    const copying = new Copying({
+    const copying = new TierUploader({
       env: { ...this.#time, random: this.#random, log },
       clusterId: 'cluster',
       store: this.#store,
@@ -101,7 +101,7 @@ export class CopyingWorld {
     await sleepFor(this.#time.timers, ms)
   }
 
-  async #planned(): Promise<Planned | undefined> {
+  async #planned(): Promise<InjectedStoreFailure | undefined> {
     await this.#step()
     if (this.#isCalm || this.#random.chance(0.85)) return undefined
     return { when: this.#random.pick(['before', 'after']), code: 'unavailable' }

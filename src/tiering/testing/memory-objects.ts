@@ -12,7 +12,7 @@ import {
 export type StoreCall = 'put' | 'get' | 'delete' | 'list'
 
 /** An injected failure. With `before` the operation has no effect. With `after` it takes effect but still fails. */
-export interface Planned {
+export interface InjectedStoreFailure {
   readonly when: 'before' | 'after'
   readonly code: ObjectStoreErrorCode
 }
@@ -26,7 +26,10 @@ export class MemoryObjects implements ObjectStore {
   /** Every call so far, with its first object name. */
   readonly calls: { readonly call: StoreCall; readonly name: string }[] = []
   /** Decides for each call whether it fails. It may also delay the call. */
-  plan: (call: StoreCall, name: string) => Promise<Planned | undefined> | Planned | undefined = () => undefined
+  plan: (
+    call: StoreCall,
+    name: string,
+  ) => Promise<InjectedStoreFailure | undefined> | InjectedStoreFailure | undefined = () => undefined
 
   async put(name: string, body: ObjectBody): Promise<void> {
     await this.#doing('put', name, async () => {

@@ -8,7 +8,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import { TierLists } from '../tier-list.ts'
-import { TierReading, type TierReadingOptions } from '../read/tier-reading.ts'
+import { TierReadService, type TierReadServiceOptions } from '../read/tier-reading.ts'
 import { MemoryObjects } from './memory-objects.ts'
 import { TieredLogDouble } from './tiered-log.ts'
 
@@ -17,7 +17,7 @@ export const READING_DIRECTORY = '/data'
 const KIB = 1024
 
 /** Cache limits small enough to fill up quickly. */
-export const SMALL_READING: ReturnType<TierReadingOptions['config']> = {
+export const SMALL_READING: ReturnType<TierReadServiceOptions['config']> = {
   'remote.log.reader.threads': 4,
   'chronik.object.cache.bytes': 256 * KIB,
   'chronik.object.cache.memory.bytes': 64 * KIB,
@@ -30,7 +30,7 @@ export class ReadingWorld {
   readonly objects = new MemoryObjects()
   readonly log = new TieredLogDouble(this.objects)
   readonly metrics = new Metrics()
-  readonly reading: TierReading
+  readonly reading: TierReadService
   readonly older: RemoteLog
   isFenced = false
 
@@ -40,7 +40,7 @@ export class ReadingWorld {
     this.simulation = new Simulation(options.seed ?? 1)
     this.host = this.simulation.host('node')
     this.env = this.host.boot()
-    this.reading = new TierReading({
+    this.reading = new TierReadService({
       env: this.env,
       store: this.objects,
       lists: new TierLists(this.objects),

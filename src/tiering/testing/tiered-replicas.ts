@@ -11,13 +11,13 @@ import type { CommitOutcome, Role } from '../../replicated-log/replicated-log.ts
 import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { MemoryLog } from '../../storage/testing/memory-log.ts'
 import type { ReadRequest, SegmentInfo, StoredBytes } from '../../storage/store.ts'
-import type { CopiedLog } from '../copy/copy-tier.ts'
+import type { UploadableLog } from '../copy/copy-tier.ts'
 import type { LogTransactions } from '../copy/segment-upload.ts'
 
 /** A batch as the leader stamped it, or the start of its epoch. */
 type Entry = { readonly epoch: LeaderEpoch } | { readonly batch: Uint8Array }
 
-export class TieredReplica implements CopiedLog, LogTransactions {
+export class TieredReplica implements UploadableLog, LogTransactions {
   readonly id: LogId
   role: Role = { kind: 'follower', epoch: asLeaderEpoch(-1), leader: undefined }
   highWatermark = asOffset(0)
@@ -52,19 +52,19 @@ export class TieredReplica implements CopiedLog, LogTransactions {
     return this.#log.logStart
   }
 
-  get localStart(): CopiedLog['localStart'] {
+  get localStart(): UploadableLog['localStart'] {
     return this.#log.localStart
   }
 
-  get logEnd(): CopiedLog['logEnd'] {
+  get logEnd(): UploadableLog['logEnd'] {
     return this.#log.end
   }
 
-  get epochs(): CopiedLog['epochs'] {
+  get epochs(): UploadableLog['epochs'] {
     return this.#log.epochs
   }
 
-  get snapshots(): CopiedLog['snapshots'] {
+  get snapshots(): UploadableLog['snapshots'] {
     return this.#log.snapshots
   }
 

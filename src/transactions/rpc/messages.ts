@@ -14,7 +14,7 @@ import {
   int32,
   int64,
   int8,
-  type Out,
+  type DecodedValue,
   string,
   struct,
   type Type,
@@ -49,9 +49,9 @@ const joinItem = struct([
 ])
 const joinResult = struct([field('errorCode', int16), field('position', position)])
 
-export type JoinRpcResult = Out<typeof joinResult>
+export type JoinRpcResult = DecodedValue<typeof joinResult>
 
-export const JOIN_RPC: BatchedRpcSpec<Out<typeof joinItem>, JoinRpcResult> = {
+export const JOIN_RPC: BatchedRpcSpec<DecodedValue<typeof joinItem>, JoinRpcResult> = {
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 0,
@@ -79,8 +79,8 @@ const inquiryItem = struct([
 /** On success, `verdicts` has one code per transaction, as returned by `TransactionPartition.inquire`. */
 const inquiryResult = struct([field('errorCode', int16), field('verdicts', array(int16))])
 
-export type TransactionInquiry = Out<typeof inquiryItem>
-export type TransactionInquiryResult = Out<typeof inquiryResult>
+export type TransactionInquiry = DecodedValue<typeof inquiryItem>
+export type TransactionInquiryResult = DecodedValue<typeof inquiryResult>
 
 export const INQUIRY_RPC: BatchedRpcSpec<TransactionInquiry, TransactionInquiryResult> = {
   rpc: defineRpc({
@@ -106,7 +106,7 @@ const markerItem = struct([
   field('position', position),
 ])
 
-export type MarkerRpcItem = Out<typeof markerItem>
+export type MarkerRpcItem = DecodedValue<typeof markerItem>
 
 /** The results are error codes. */
 export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {

@@ -50,7 +50,7 @@ export class Digest {
 }
 
 /** The records that one group member received: the first offset, last offset and count for each partition. */
-export class Received {
+export class ReceivedOffsets {
   assigned: number[] = []
   readonly partitions: Record<string, [first: number, last: number, count: number]> = {}
 

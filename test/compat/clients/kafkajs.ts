@@ -2,7 +2,7 @@
 
 import kafkajs from 'kafkajs'
 import type { Consumer, Message } from 'kafkajs'
-import { check, Digest, equal, readRecords, Received, serve } from './host.ts'
+import { check, Digest, equal, readRecords, ReceivedOffsets, serve } from './host.ts'
 import type { Request } from './host.ts'
 import { registerCodecs } from './kafkajs-codecs.ts'
 import { transactionScenarios } from './kafkajs-transactions.ts'
@@ -67,7 +67,7 @@ interface Member {
   readonly topic: string
   readonly group: string
   readonly client: Consumer
-  readonly received: Received
+  readonly received: ReceivedOffsets
 }
 
 const members = new Map<string, Member>()
@@ -80,7 +80,7 @@ function member(name: string): Member {
 
 async function join({ member: name, topic, group }: Request): Promise<void> {
   const client = consumer(group)
-  const received = new Received()
+  const received = new ReceivedOffsets()
   members.set(name, { topic, group, client, received })
   client.on(client.events.GROUP_JOIN, ({ payload }) => (received.assigned = payload.memberAssignment[topic] ?? []))
   client.on(client.events.REBALANCING, () => (received.assigned = []))

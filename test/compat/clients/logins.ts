@@ -5,15 +5,15 @@
 import { Consumer, Producer, type SASLOptions, stringSerializers } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'
 import { readFileSync } from 'node:fs'
-import type { Access, EnterRequest, StayRequest } from '../logins/access.ts'
+import type { ClientAuthSettings, RoundTripRequest, SustainedProduceRequest } from '../logins/access.ts'
 import { check, type Request, serve } from './host.ts'
 
 interface Library {
-  enter(request: EnterRequest): Promise<void>
-  stay(request: StayRequest): Promise<number>
+  enter(request: RoundTripRequest): Promise<void>
+  stay(request: SustainedProduceRequest): Promise<number>
 }
 
-function tlsOf({ authorities, certificate }: Access): object {
+function tlsOf({ authorities, certificate }: ClientAuthSettings): object {
   const identity = certificate === undefined ? undefined : readFileSync(certificate)
   const own = identity === undefined ? {} : { cert: identity, key: identity }
   return { ca: readFileSync(authorities), ...own }
@@ -44,13 +44,13 @@ const byKafkajs: Library = {
     const producer = kafkajsFor(access).producer({ retry: { retries: 0 } })
     await producer.connect()
     const write = () => producer.send({ topic, messages: [{ value: 'again' }] })
-    const count = await steadily(forMs, write)
+    const count = await writeRepeatedly(forMs, write)
     await producer.disconnect()
     return count
   },
 }
 
-function kafkajsFor(access: Access): kafkajs.Kafka {
+function kafkajsFor(access: ClientAuthSettings): kafkajs.Kafka {
   const { mechanism, user: username = '', password = '', token } = access
   const asked = mechanism?.toLowerCase()
   const sasl =
@@ -91,13 +91,13 @@ const byPlatformatic: Library = {
     const options = { ...platformaticFor(access), retries: 0, serializers: stringSerializers }
     const producer = new Producer(options)
     const write = () => producer.send({ messages: [{ topic, value: 'again' }] })
-    const count = await steadily(forMs, write)
+    const count = await writeRepeatedly(forMs, write)
     await producer.close()
     return count
   },
 }
 
-function platformaticFor(access: Access) {
+function platformaticFor(access: ClientAuthSettings) {
   const { bootstrap, mechanism, user: username = '', password = '', token } = access
   const shown = token === undefined ? { username, password } : { token }
   return {
@@ -121,7 +121,7 @@ function within(ms: number, begin: (resolve: () => void, reject: (error: unknown
 }
 
 /** Writes every 50 ms for `forMs` after the first write completes. Returns the number of writes. */
-async function steadily(forMs: number, write: () => Promise<unknown>): Promise<number> {
+async function writeRepeatedly(forMs: number, write: () => Promise<unknown>): Promise<number> {
   await write()
   const endMs = Date.now() + forMs
   let count = 1
@@ -138,6 +138,6 @@ const library = libraries[process.argv[2] ?? '']
 check(library !== undefined, 'usage: logins.ts kafkajs|platformatic')
 
 serve({
-  enter: (request) => library.enter(request as Request & EnterRequest),
-  stay: (request) => library.stay(request as Request & StayRequest),
+  enter: (request) => library.enter(request as Request & RoundTripRequest),
+  stay: (request) => library.stay(request as Request & SustainedProduceRequest),
 })

@@ -2,7 +2,7 @@
 
 import { Admin, Consumer, Producer } from '@platformatic/kafka'
 import type { MessagesStream, MessageToProduce } from '@platformatic/kafka'
-import { check, Digest, equal, readRecords, Received, serve } from './host.ts'
+import { check, Digest, equal, readRecords, ReceivedOffsets, serve } from './host.ts'
 import type { Request } from './host.ts'
 import { transactionScenarios } from './platformatic-transactions.ts'
 
@@ -32,7 +32,7 @@ interface Member {
   readonly topic: string
   readonly consumer: Consumer
   readonly stream: MessagesStream<Buffer, Buffer, Buffer, Buffer>
-  readonly received: Received
+  readonly received: ReceivedOffsets
 }
 
 type Take = (partition: number, offset: number, key: Buffer | null, value: Buffer | null) => void
@@ -84,7 +84,7 @@ function assigned({ consumer, topic }: Member): number[] {
 }
 
 async function join({ member: name, topic, group }: Request): Promise<void> {
-  const received = new Received()
+  const received = new ReceivedOffsets()
   const { consumer, stream } = await open(topic, group, (partition, offset) => received.add(partition, offset))
   members.set(name, { topic, consumer, stream, received })
 }

@@ -93,7 +93,7 @@ const described: readonly (readonly [Component[], strict: boolean, ErrorCode, fo
 ]
 
 /** Sends the requests and checks the responses. The server must have no quotas, and is left with none. */
-export async function askAboutQuotas(bootstrap: string): Promise<void> {
+export async function checkQuotaRequests(bootstrap: string): Promise<void> {
   const { host, port } = parseHostPort(bootstrap)!
   const client = await RawClient.connect(new NodeNetwork(), port, { host })
   const alter = async (entity: Entity, changes: Changes): Promise<number | undefined> => {

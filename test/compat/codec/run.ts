@@ -12,17 +12,17 @@ import assert from 'node:assert/strict'
 import { API_KEYS } from '../../../src/protocol/api-keys.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { KAFKA_ERRORS } from '../../../src/protocol/error-codes.ts'
-import { join, type MessageFormat } from '../../../src/protocol/message.ts'
+import { concatChunks, type MessageFormat } from '../../../src/protocol/message.ts'
 import { MESSAGES, versionsOf } from '../../../src/protocol/testing/catalogue.ts'
-import { generate, type Size } from '../../../src/protocol/testing/generate.ts'
+import { generateRandomMessage, type GeneratedSizeLimits } from '../../../src/protocol/testing/generate.ts'
 import { fromKafkaJson, toKafkaJson, withRecordSizes } from '../../../src/protocol/testing/kafka-json.ts'
-import { seeded } from '../../../src/protocol/testing/random.ts'
+import { mulberry32 } from '../../../src/protocol/testing/random.ts'
 import { commandLine } from '../../../harness/command-line.ts'
 import { writeFixtures, type Vector } from './fixtures.ts'
 import { Oracle, type KafkaApi, type KafkaError } from './oracle.ts'
 
-const LARGE: Size = { arrayMin: 0, arrayMax: 5, bytesMax: 40, long: true }
-const SMALL: Size = { arrayMin: 1, arrayMax: 2, bytesMax: 12, long: false }
+const LARGE: GeneratedSizeLimits = { arrayMin: 0, arrayMax: 5, bytesMax: 40, long: true }
+const SMALL: GeneratedSizeLimits = { arrayMin: 1, arrayMax: 2, bytesMax: 12, long: false }
 const VECTORS_PER_VERSION = 3
 
 type AnyMessage = MessageFormat<unknown, unknown>
@@ -37,7 +37,7 @@ function kafkaVersion(message: AnyMessage, version: number): number | undefined 
 }
 
 async function compareCase(oracle: Oracle, message: AnyMessage, version: number, value: unknown): Promise<Vector> {
-  const ours = join(message.encode(value, version))
+  const ours = concatChunks(message.encode(value, version))
   const json = toKafkaJson(message.node, value, version)
   const kafka = kafkaVersion(message, version)
   if (kafka !== undefined) {
@@ -53,13 +53,13 @@ async function compareCase(oracle: Oracle, message: AnyMessage, version: number,
 async function compareMessage(
   oracle: Oracle,
   message: AnyMessage,
-  options: { readonly cases: number; readonly seed: number; readonly size: Size },
+  options: { readonly cases: number; readonly seed: number; readonly size: GeneratedSizeLimits },
 ): Promise<Vector[]> {
   const vectors: Promise<Vector>[] = []
   for (const version of versionsOf(message)) {
     for (let i = 0; i < options.cases; i++) {
       const seed = options.seed + i
-      const value = generate(message, version, seeded(seed * 1000 + version), options.size)
+      const value = generateRandomMessage(message, version, mulberry32(seed * 1000 + version), options.size)
       const compared = compareCase(oracle, message, version, value).catch((error: unknown) => {
         throw new Error(`${message.name} v${version} differs; --only ${message.name} --seed ${seed}`, { cause: error })
       })

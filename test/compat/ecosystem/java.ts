@@ -4,14 +4,14 @@ import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import { type Program, userEnvironment } from '../../../harness/program.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import type { Context } from '../suite.ts'
+import type { SuiteContext } from '../suite.ts'
 import { jarsOf, type Library } from '../../../harness/install/java-libraries.ts'
 
 export const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms32m', '-Xmx1g']
 
 /** Returns a function that starts the main class. A class without a package is compiled from its source file in this directory. */
 export async function javaProgram(
-  context: Context,
+  context: SuiteContext,
   library: Library,
   main: string,
 ): Promise<(...args: string[]) => Program> {

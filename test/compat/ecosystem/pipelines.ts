@@ -5,11 +5,11 @@ import path from 'node:path'
 import { check } from '../clients/host.ts'
 import type { Pipeline } from '../exactly-once/kill-run.ts'
 import { wordCounts } from '../exactly-once/lines.ts'
-import type { Context } from '../suite.ts'
+import type { SuiteContext } from '../suite.ts'
 import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from './connect.ts'
 import { javaProgram } from './java.ts'
 
-export async function streamsPipeline(context: Context): Promise<Pipeline> {
+export async function streamsPipeline(context: SuiteContext): Promise<Pipeline> {
   const java = await javaProgram(context, 'streams', 'StreamsWordCount')
   return {
     name: 'streams',
@@ -22,7 +22,7 @@ export async function streamsPipeline(context: Context): Promise<Pipeline> {
   }
 }
 
-export async function connectPipeline(context: Context): Promise<Pipeline> {
+export async function connectPipeline(context: SuiteContext): Promise<Pipeline> {
   const java = await javaProgram(context, 'connect', CONNECT_MAIN)
   const instances = 2
   const firstPort = await context.freePorts(instances)
@@ -54,7 +54,7 @@ export async function connectPipeline(context: Context): Promise<Pipeline> {
   }
 }
 
-export async function flinkPipeline(context: Context): Promise<Pipeline> {
+export async function flinkPipeline(context: SuiteContext): Promise<Pipeline> {
   const java = await javaProgram(context, 'flink', 'FlinkExactlyOnce')
   let starts = 0
   return {
@@ -79,7 +79,7 @@ function latestCheckpoint(directory: string): string {
   return path.dirname(latest)
 }
 
-export async function springPipeline(context: Context): Promise<Pipeline> {
+export async function springPipeline(context: SuiteContext): Promise<Pipeline> {
   const java = await javaProgram(context, 'spring', 'SpringCopy')
   return {
     name: 'spring',

@@ -4,8 +4,8 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { orInstall, required } from '../../../harness/install/provide.ts'
-import type { Context } from '../suite.ts'
+import { aptInstallIfMissing, throwIfMissing } from '../../../harness/install/provide.ts'
+import type { SuiteContext } from '../suite.ts'
 
 const VERSIONS = '/usr/lib/postgresql'
 const NOBODY = 65534
@@ -16,10 +16,10 @@ export interface Postgres {
   stop(): Promise<void>
 }
 
-export async function startPostgres(context: Context): Promise<Postgres> {
+export async function startPostgres(context: SuiteContext): Promise<Postgres> {
   const binary = (name: string): string => path.join(VERSIONS, readdirSync(VERSIONS)[0] ?? '', 'bin', name)
   const isThere = () => Promise.resolve(existsSync(VERSIONS) && existsSync(binary('initdb')))
-  required(await orInstall(isThere, ['postgresql']))
+  throwIfMissing(await aptInstallIfMissing(isThere, ['postgresql']))
   const cwd = mkdtempSync(path.join(tmpdir(), 'chronik-postgres-'))
   // PostgreSQL does not run as root.
   const isRoot = process.getuid?.() === 0

@@ -7,10 +7,10 @@ import { createInterface } from 'node:readline'
 import type { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
-import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
-import type { Context } from '../suite.ts'
+import type { SuiteContext } from '../suite.ts'
 import { firstDifference, inputLine, keyOf } from './lines.ts'
 
 export interface PipelineSetup {
@@ -54,8 +54,8 @@ const NODE_SETTINGS = [
 /** The kill targets, used in rotation. */
 const VICTIMS = [['node'], ['instance'], ['node', 'instance'], ['node'], ['instance']] as const
 
-export async function runUnderKills(context: Context, pipeline: Pipeline): Promise<void> {
-  const run = new KillRun(context, pipeline, await context.freePorts(PORTS))
+export async function runUnderKills(context: SuiteContext, pipeline: Pipeline): Promise<void> {
+  const run = new KillRun(context, pipeline, await context.freePorts(PORTS_PER_CLUSTER))
   try {
     await run.open()
     await run.killInTurn()
@@ -66,7 +66,7 @@ export async function runUnderKills(context: Context, pipeline: Pipeline): Promi
 }
 
 class KillRun {
-  readonly #context: Context
+  readonly #context: SuiteContext
   readonly #pipeline: Pipeline
   readonly #setup: PipelineSetup
   readonly #cluster: ClusterProcesses
@@ -80,7 +80,7 @@ class KillRun {
   #producer: Program | undefined
   #feeding: NodeJS.Timeout | undefined
 
-  constructor(context: Context, pipeline: Pipeline, portBase: number) {
+  constructor(context: SuiteContext, pipeline: Pipeline, portBase: number) {
     this.#context = context
     this.#pipeline = pipeline
     const directory = path.join(context.directory, context.topic(pipeline.name))

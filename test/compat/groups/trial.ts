@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
-import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
@@ -12,7 +12,7 @@ import { Coordinator } from '../../../src/client/coordinator.ts'
 import { describeGroupsAt, type DescribedGroup } from '../../../src/client/admin/group-descriptions.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
-import type { Context } from '../suite.ts'
+import type { SuiteContext } from '../suite.ts'
 import { buildWorkers, Workers } from './workers.ts'
 
 export const TOPIC = 'work'
@@ -36,7 +36,7 @@ const SETTINGS = [
 export const recordKey = (record: { partition: number; offset: number }): string =>
   `${record.partition}@${record.offset}`
 
-export class Trial {
+export class GroupFixture {
   readonly nodes: ClusterProcesses
   readonly cluster: Cluster
   readonly workers: Workers
@@ -58,9 +58,9 @@ export class Trial {
   }
 
   /** Starts the fixture, which is closed when the suite ends. */
-  static async open(context: Context, name: string, partitions: number): Promise<Trial> {
+  static async open(context: SuiteContext, name: string, partitions: number): Promise<GroupFixture> {
     await buildWorkers()
-    const trial = new Trial(path.join(context.directory, name), await context.freePorts(PORTS))
+    const trial = new GroupFixture(path.join(context.directory, name), await context.freePorts(PORTS_PER_CLUSTER))
     context.afterSuite(() => trial.#close())
     await trial.nodes.open()
     await createTopic(trial.cluster, { name: TOPIC, partitions, replicationFactor: 3 })

@@ -11,7 +11,7 @@ import type { WorkerEvent } from './workers.ts'
 const CLIENT_BUFFER_MS = 2_000
 
 /** Finds partitions owned by two workers at once. Ownership lasts from `assigned` until `revoked` or `killed`. */
-export function doubleOwners(events: readonly WorkerEvent[]): string[] {
+export function ownershipViolations(events: readonly WorkerEvent[]): string[] {
   const terms: { worker: string; partition: number; fromMs: number; toMs: number }[] = []
   for (const { worker, type, partition, timeMs } of events) {
     if (type === 'assigned') terms.push({ worker, partition, fromMs: timeMs, toMs: Infinity })
@@ -50,7 +50,7 @@ export function unfinishedRecords(
 }
 
 /** Finds records that were delivered, accepted again or dead-lettered after a confirmed acceptance. */
-export function revivedRecords(events: readonly WorkerEvent[], deadLetters: ReadonlySet<string>): string[] {
+export function redeliveryViolations(events: readonly WorkerEvent[], deadLetters: ReadonlySet<string>): string[] {
   const violations: string[] = []
   const accepted = new Map<string, WorkerEvent>()
   for (const event of events.toSorted((a, b) => a.timeMs - b.timeMs)) {
@@ -70,7 +70,7 @@ export function revivedRecords(events: readonly WorkerEvent[], deadLetters: Read
   return violations
 }
 
-/** Counts deliveries after an acceptance, for the report. It includes those that `revivedRecords` excuses as buffered. */
+/** Counts deliveries after an acceptance, for the report. It includes those that `redeliveryViolations` excuses as buffered. */
 export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
   const accepted = events.filter(({ type }) => type === 'accepted')
   const acceptedMs = new Map(accepted.map((event) => [recordKey(event), event.timeMs]))

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { dump, type Migration, produce } from './migration.ts'
+import { dumpTopic, type Migration, produce } from './migration.ts'
 
 const values = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
 
@@ -22,7 +22,7 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   let link = migration.spawnLink('start')
   for (const topic of harmed) await migration.untilCopied(link, topic)
   await link.kill()
-  const copies = () => Promise.all(harmed.map((topic) => dump(to, topic)))
+  const copies = () => Promise.all(harmed.map((topic) => dumpTopic(to, topic)))
   const before = await copies()
 
   await first.kill()
@@ -30,7 +30,7 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   await second.start()
   // Batches of the same sizes, so that the copy ends at a batch boundary of the new log too.
   for (const prefix of ['other', 'more']) await produce(from, 'diverged', values(prefix, 10))
-  assert.equal((await dump(from, 'diverged'))[10]?.[5], 'other 0', 'the election was unclean')
+  assert.equal((await dumpTopic(from, 'diverged'))[10]?.[5], 'other 0', 'the election was unclean')
   await migration.restartBroker(0)
   const { admin } = migration
   await admin.deleteTopics({ topics: ['recreated'], timeout: 60_000 })
@@ -56,5 +56,5 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   await migration.link('failover', '--yes')
   assert.deepEqual(await copies(), before)
   await produce(to, 'diverged', ['after the failover'])
-  assert.equal((await dump(to, 'diverged')).at(-1)?.[5], 'after the failover')
+  assert.equal((await dumpTopic(to, 'diverged')).at(-1)?.[5], 'after the failover')
 }

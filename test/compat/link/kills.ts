@@ -6,7 +6,7 @@ import kafkajs from 'kafkajs'
 import type { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { dump, finish, ISOLATION_LEVELS, type Migration, produce } from './migration.ts'
+import { dumpTopic, stopApplication, ISOLATION_LEVELS, type Migration, produce } from './migration.ts'
 
 const COPY_KILLS = 36
 const PROMOTION_KILLS = 14
@@ -28,14 +28,14 @@ export async function migrateUnderKills(migration: Migration): Promise<void> {
   await migration.link('check')
 
   const link = await killWhileCopying(migration)
-  await finish(group)
+  await stopApplication(group)
   const openTransaction = await migration.application('open_transaction', from)
   assert.match(await migration.refusal('promote', '--yes', '--wait', '10'), /codecs/)
-  await finish(writers)
-  await finish(transactions)
+  await stopApplication(writers)
+  await stopApplication(transactions)
   await migration.untilCopied(link, 'transactions')
   assert.match(await migration.refusal('promote', '--yes', '--wait', '10'), /open transaction/)
-  await finish(openTransaction)
+  await stopApplication(openTransaction)
   await killWhilePromoting(migration)
   await migration.link('promote', '--yes')
   assert.ok(!link.hasEnded, link.output)
@@ -43,8 +43,8 @@ export async function migrateUnderKills(migration: Migration): Promise<void> {
   await compareDumps(migration)
   await migration.link('verify')
   await checkGroupResumes(migration, group)
-  await finish(early)
-  const written = (await dump(to, 'codecs')).filter((record) => record[5].startsWith('early'))
+  await stopApplication(early)
+  const written = (await dumpTopic(to, 'codecs')).filter((record) => record[5].startsWith('early'))
   assert.equal(written.length, EARLY_RECORDS, 'records of producers that connected early')
 }
 
@@ -58,7 +58,7 @@ async function createTopicWithGaps(migration: Migration): Promise<void> {
     await produce(from, 'gaps', ['replaced:d'])
     count += 4
     await sleep(500)
-    return (await dump(from, 'gaps')).length < count - 10
+    return (await dumpTopic(from, 'gaps')).length < count - 10
   })
   const configEntries = [{ name: 'cleanup.policy', value: 'delete' }]
   const resources = [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: 'gaps', configEntries }]
@@ -127,15 +127,15 @@ async function killBroker(migration: Migration, id: number, also?: Program): Pro
 async function compareDumps({ from, to }: Migration): Promise<void> {
   for (const topic of [...Object.keys(PARTITIONS), 'gaps']) {
     for (const isolation of ISOLATION_LEVELS) {
-      const expected = await dump(from, topic, isolation)
+      const expected = await dumpTopic(from, topic, isolation)
       assert.ok(expected.length > 0)
-      assert.deepEqual(await dump(to, topic, isolation), expected, `${topic}, ${isolation}`)
+      assert.deepEqual(await dumpTopic(to, topic, isolation), expected, `${topic}, ${isolation}`)
       console.log(`        ${topic}, ${isolation}: ${expected.length} identical records`)
     }
   }
   // Each cluster compacts at its own pace.
   const latestByKey = async (bootstrap: string) =>
-    new Map((await dump(bootstrap, 'compacted')).map((record) => [record[3], record]))
+    new Map((await dumpTopic(bootstrap, 'compacted')).map((record) => [record[3], record]))
   assert.deepEqual(await latestByKey(to), await latestByKey(from))
 }
 
@@ -143,11 +143,11 @@ async function compareDumps({ from, to }: Migration): Promise<void> {
 async function checkGroupResumes(migration: Migration, inSource: Program): Promise<void> {
   const readBy = ({ output }: Program): string[] => output.match(/^read \d+ \d+$/gm) ?? []
   const before = new Set(readBy(inSource))
-  const all = (await dump(migration.to, 'codecs')).map(([partition, offset]) => `read ${partition} ${offset}`)
+  const all = (await dumpTopic(migration.to, 'codecs')).map(([partition, offset]) => `read ${partition} ${offset}`)
   const unread = all.filter((line) => !before.has(line))
   assert.ok(before.size > 0 && unread.length > 0)
   const here = await migration.application('group', migration.to)
   await here.until('the unread records', () => readBy(here).length >= unread.length)
-  await finish(here)
+  await stopApplication(here)
   assert.deepEqual(readBy(here).sort(), unread.sort())
 }

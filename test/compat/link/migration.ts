@@ -6,9 +6,9 @@ import path from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Program } from '../../../harness/program.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
-import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
-import { type Finished, run, runOk } from '../../../src/chaos/processes/process.ts'
-import type { Context } from '../suite.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
+import { type FinishedProcess, run, runOk } from '../../../src/chaos/processes/process.ts'
+import type { SuiteContext } from '../suite.ts'
 import { type KafkaSource, type SourceVersion, startKafkaSource } from './kafka-source.ts'
 
 const COMMAND_TIMEOUT_MS = 300_000
@@ -16,7 +16,7 @@ const COMMAND_TIMEOUT_MS = 300_000
 export const ISOLATION_LEVELS = ['read_committed', 'read_uncommitted'] as const
 
 export class Migration {
-  readonly context: Context
+  readonly context: SuiteContext
   readonly source: KafkaSource
   readonly nodes: ClusterProcesses
   /** An admin client of the source cluster. */
@@ -24,7 +24,7 @@ export class Migration {
   readonly from: string
   readonly to: string
 
-  constructor(context: Context, source: KafkaSource, nodes: ClusterProcesses) {
+  constructor(context: SuiteContext, source: KafkaSource, nodes: ClusterProcesses) {
     this.context = context
     this.source = source
     this.nodes = nodes
@@ -70,7 +70,7 @@ export class Migration {
   }
 
   /** Runs `chronik link …`, which must succeed. */
-  link(...words: string[]): Promise<Finished> {
+  link(...words: string[]): Promise<FinishedProcess> {
     return runOk(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
   }
 
@@ -95,20 +95,20 @@ export class Migration {
     await link.until(`the copy of ${topic}`, async () => {
       const { stdout } = await runOk('kcat', ['-L', '-m', '30', '-b', this.to])
       if (!stdout.includes(`"${topic}"`)) return false
-      return (await dump(this.to, topic)).join() === (await dump(this.from, topic)).join()
+      return (await dumpTopic(this.to, topic)).join() === (await dumpTopic(this.from, topic)).join()
     })
   }
 }
 
 export async function withMigration(
-  context: Context,
+  context: SuiteContext,
   kafka: { readonly version: SourceVersion; readonly brokers: number },
   test: (migration: Migration) => Promise<void>,
 ): Promise<void> {
   const directory = mkdtempSync(path.join(context.directory, 'migration-'))
   const settings = ['log.cleaner.backoff.ms=500', 'auto.create.topics.enable=false']
   const source = await startKafkaSource({ ...kafka, directory, settings })
-  const nodes = new ClusterProcesses({ directory, nodes: 3, portBase: await context.freePorts(PORTS) })
+  const nodes = new ClusterProcesses({ directory, nodes: 3, portBase: await context.freePorts(PORTS_PER_CLUSTER) })
   const migration = new Migration(context, source, nodes)
   try {
     await Promise.all([nodes.open(), migration.admin.connect()])
@@ -123,7 +123,7 @@ export async function withMigration(
 export type DumpedRecord = readonly [string, string, string, string, string, string]
 
 /** Reads every record of a topic with kcat, ordered by partition and offset. */
-export async function dump(
+export async function dumpTopic(
   bootstrap: string,
   topic: string,
   isolation: (typeof ISOLATION_LEVELS)[number] = 'read_committed',
@@ -143,6 +143,6 @@ export async function produce(bootstrap: string, topic: string, lines: readonly 
 }
 
 /** Closes the application's standard input and asserts that it exits with 0. */
-export async function finish(application: Program): Promise<void> {
+export async function stopApplication(application: Program): Promise<void> {
   assert.equal(await application.endInput(), 0, application.output.slice(-2000))
 }

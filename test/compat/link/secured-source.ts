@@ -5,7 +5,7 @@ import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
 import { TokenIssuer } from '../logins/token-issuer.ts'
-import type { Context } from '../suite.ts'
+import type { SuiteContext } from '../suite.ts'
 import { type SourceVersion, startKafkaSource } from './kafka-source.ts'
 
 export const PASSWORD = 'link-secret'
@@ -28,7 +28,7 @@ export interface SecuredSource {
 }
 
 /** Starts the secured Kafka, which is stopped when the suite ends. */
-export async function startSecuredSource(context: Context, version: SourceVersion): Promise<SecuredSource> {
+export async function startSecuredSource(context: SuiteContext, version: SourceVersion): Promise<SecuredSource> {
   const directory = path.join(context.directory, `secured-${version}`)
   mkdirSync(directory, { recursive: true })
   const file = (name: string, ...lines: readonly (string | Uint8Array)[]): string => {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import path from 'node:path'
 import { javaProgram } from '../ecosystem/java.ts'
-import { dump, type Migration, produce } from './migration.ts'
+import { dumpTopic, type Migration, produce } from './migration.ts'
 
 const LINES_PER_ROUND = 200
 
@@ -34,7 +34,7 @@ export async function moveStreamsApplication(migration: Migration): Promise<void
   const inSource = startAt(from, 'source-state')
   await inSource.until('counts in the source', async () => {
     await write(from)
-    return (await dump(from, 'counts')).length >= 30 * LINES_PER_ROUND
+    return (await dumpTopic(from, 'counts')).length >= 30 * LINES_PER_ROUND
   })
   await write(from)
   await inSource.kill()
@@ -42,12 +42,12 @@ export async function moveStreamsApplication(migration: Migration): Promise<void
   // The promotion waits until the source has timed out the application's transaction and session.
   await migration.link('promote', '--yes', '--wait', '120')
   assert.ok(!link.hasEnded, link.output)
-  const moved = (await dump(to, 'counts')).length
+  const moved = (await dumpTopic(to, 'counts')).length
 
   await write(to)
   const here = startAt(to, 'empty-state')
-  await here.until('all counts', async () => (await dump(to, 'counts')).length >= expected.length)
-  const written = (await dump(to, 'counts')).map((record) => record[5])
+  await here.until('all counts', async () => (await dumpTopic(to, 'counts')).length >= expected.length)
+  const written = (await dumpTopic(to, 'counts')).map((record) => record[5])
   assert.deepEqual(written.sort(), expected.sort())
   console.log(`        ${expected.length} exact counts, ${moved} of them from the source`)
 }

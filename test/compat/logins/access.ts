@@ -1,6 +1,6 @@
 // Library-independent client credentials, and the requests that the authentication tests send to clients.
 
-export interface Access {
+export interface ClientAuthSettings {
   /** host:port */
   readonly bootstrap: string
   /** The path of the trusted CA certificates. */
@@ -20,8 +20,8 @@ export interface Access {
 export type Mechanism = 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | 'OAUTHBEARER'
 
 /** Asks the client to produce a record and consume it as a member of the group. */
-export interface EnterRequest {
-  readonly access: Access
+export interface RoundTripRequest {
+  readonly access: ClientAuthSettings
   readonly topic: string
   readonly group: string
   readonly value: string
@@ -30,8 +30,8 @@ export interface EnterRequest {
 }
 
 /** Asks the client to produce over one connection for `forMs` without errors. The response is the record count. */
-export interface StayRequest {
-  readonly access: Access
+export interface SustainedProduceRequest {
+  readonly access: ClientAuthSettings
   readonly topic: string
   readonly forMs: number
 }

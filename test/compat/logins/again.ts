@@ -2,24 +2,24 @@
 
 import { clientLogins, type LoginClientName } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
-import type { LoginBench } from '../suites/logins.ts'
+import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
 
 /** The SASL session lifetime that the node is configured with. */
-export const LOGIN_MS_MAX = 2_000
+export const SASL_SESSION_MS_MAX = 2_000
 /** Long enough for several re-authentications. */
 const STAY_MS = 7_000
 
 const names = (Object.keys(clientLogins) as LoginClientName[]).filter((name) => clientLogins[name].again)
 
-export function againTest({ node, clients }: LoginBench): Test {
+export function reauthenticationTest({ node, clients }: LoginFixture): Test {
   const stay = async (name: LoginClientName, way: 'SCRAM-SHA-512' | 'OAUTHBEARER') => {
     const request = { access: node.accessOf(name, way), topic: name, forMs: STAY_MS }
     const written = await clients.get(name)?.stay(request)
     check((written ?? 0) > 1, `${name} wrote ${written} records`)
   }
   return {
-    name: `a login again every ${LOGIN_MS_MAX / 1000} s, without a failed write: ${names.join(', ')}`,
+    name: `a login again every ${SASL_SESSION_MS_MAX / 1000} s, without a failed write: ${names.join(', ')}`,
     async run() {
       const before = node.log.length
       // The tokens are signed with a key that the node has not seen yet.

@@ -1,16 +1,16 @@
 // Runs Kafka's own tools with `--command-config`, as the administrator and as a user, with the files that `chronik` generated.
 
 import { check, equal } from '../clients/host.ts'
-import type { LoginBench } from '../suites/logins.ts'
+import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
 
 const TOPIC = 'tools'
 /** The user `java` has access to this name through its prefix ACL. */
 const CONSOLE = 'java-console'
 const TOPICS = 'org.apache.kafka.tools.TopicCommand'
-const PATIENCE_MS = 20_000
+const CLIENT_TIMEOUT_MS = 20_000
 
-export function commandConfigTests(bench: LoginBench): Test[] {
+export function commandConfigTests(bench: LoginFixture): Test[] {
   return [
     { name: "Kafka's tools as the administrator", run: () => administer(bench) },
     { name: "Kafka's tools as a user", run: () => use(bench) },
@@ -20,7 +20,7 @@ export function commandConfigTests(bench: LoginBench): Test[] {
 type Run = (main: string, args: string, input?: string) => Promise<string>
 
 /** Returns a function that runs a Kafka tool with the given client properties file. */
-function toolWith({ context }: LoginBench, file: string, option = '--command-config'): Run {
+function toolWith({ context }: LoginFixture, file: string, option = '--command-config'): Run {
   return async (main, args, input) => {
     const all = [...args.split(' '), option, file]
     const { status, out, err } = await context.java.tool(main, all, input)
@@ -30,7 +30,7 @@ function toolWith({ context }: LoginBench, file: string, option = '--command-con
 }
 
 /** Creates a topic and a user with ACLs for it, and checks that the user can connect. */
-async function administer(bench: LoginBench): Promise<void> {
+async function administer(bench: LoginFixture): Promise<void> {
   const { node, clients } = bench
   const run = toolWith(bench, node.settingsFile('admin', 'SCRAM-SHA-512', 'properties'))
   const at = `--bootstrap-server ${node.bootstrap}`
@@ -46,14 +46,14 @@ async function administer(bench: LoginBench): Promise<void> {
   await run('org.apache.kafka.tools.AclCommand', `${at} ${rules}`)
   const login = { user: TOPIC, password: 'secret', mechanism: 'SCRAM-SHA-256' } as const
   const access = { ...node.accessOf('admin', 'SCRAM-SHA-256'), ...login }
-  const asked = { topic: TOPIC, group: TOPIC, value: 'made by tools', patienceMs: PATIENCE_MS }
+  const asked = { topic: TOPIC, group: TOPIC, value: 'made by tools', patienceMs: CLIENT_TIMEOUT_MS }
   await clients.get('franz-go')?.enter({ access, ...asked })
   const groups = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand'
   check((await run(groups, `${at} --list`)).split('\n').includes(TOPIC), 'the group is listed')
 }
 
 /** Runs the console producer and consumer with a password, and checks that a certificate user sees only its own resources. */
-async function use(bench: LoginBench): Promise<void> {
+async function use(bench: LoginFixture): Promise<void> {
   const { node } = bench
   const file = node.settingsFile('java', 'SCRAM-SHA-512', 'properties')
   const at = `--bootstrap-server ${node.bootstrap}`

@@ -8,15 +8,15 @@ import type { LoginClientName } from '../../../harness/docs/client-logins.ts'
 import { HostClient } from '../client.ts'
 import { check } from '../clients/host.ts'
 import { newestPython } from '../../../harness/install/provide.ts'
-import type { Context } from '../suite.ts'
-import type { EnterRequest, StayRequest } from './access.ts'
+import type { SuiteContext } from '../suite.ts'
+import type { RoundTripRequest, SustainedProduceRequest } from './access.ts'
 import type { SecuredNode } from './secured-node.ts'
 import { goClients } from '../needs.ts'
 
 export interface LoginClient {
-  enter(request: EnterRequest): Promise<void>
+  enter(request: RoundTripRequest): Promise<void>
   /** Returns the number of records written. */
-  stay(request: StayRequest): Promise<number>
+  stay(request: SustainedProduceRequest): Promise<number>
 }
 
 type ProgramName = Exclude<LoginClientName, 'kcat' | 'java'>
@@ -36,7 +36,7 @@ const programs: Readonly<Record<ProgramName, () => readonly [string, ...string[]
 
 export function openLoginClient(
   name: LoginClientName,
-  { context, node }: { readonly context: Context; readonly node: SecuredNode },
+  { context, node }: { readonly context: SuiteContext; readonly node: SecuredNode },
 ): LoginClient {
   if (name === 'kcat') return new KcatLogin(node)
   if (name === 'java') return new HostLogin(context.java)
@@ -53,11 +53,11 @@ class HostLogin implements LoginClient {
     this.#host = host
   }
 
-  async enter(request: EnterRequest): Promise<void> {
+  async enter(request: RoundTripRequest): Promise<void> {
     await this.#host.ask('enter', request)
   }
 
-  async stay(request: StayRequest): Promise<number> {
+  async stay(request: SustainedProduceRequest): Promise<number> {
     return (await this.#host.ask('stay', request)) as number
   }
 }
@@ -69,7 +69,7 @@ class KcatLogin implements LoginClient {
     this.#node = node
   }
 
-  async enter({ access, topic, group, value, patienceMs }: EnterRequest): Promise<void> {
+  async enter({ access, topic, group, value, patienceMs }: RoundTripRequest): Promise<void> {
     const { certificate, mechanism, user, password } = access
     const file = this.#node.settingsFile('kcat', mechanism ?? 'certificate', 'kcat')
     const known = readFileSync(file, 'utf8').split('\n')

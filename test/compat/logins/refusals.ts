@@ -2,15 +2,15 @@
 
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { clientLogins, type LoginClientName, type LoginWay } from '../../../harness/docs/client-logins.ts'
+import { clientLogins, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
-import type { LoginBench } from '../suites/logins.ts'
+import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
-import type { Access } from './access.ts'
+import type { ClientAuthSettings } from './access.ts'
 
-const PATIENCE_MS = 3_000
+const CLIENT_TIMEOUT_MS = 3_000
 /** The time limit for all clients, which run concurrently, including their startup and shutdown. */
-const HEARD_MS_MAX = 30_000
+const REJECTION_MS_MAX = 30_000
 /** The node rate-limits repeated log messages to one per second. */
 const LOG_INTERVAL_MS = 1_000
 
@@ -19,9 +19,9 @@ const OLD_WAY = { 'kafka-python-2': /NoBrokersAvailable.*authenticating/ }
 
 interface Refusal {
   readonly name: string
-  readonly way: LoginWay
+  readonly way: ClientAuthMethod
   /** The incorrect settings that cause the rejection. */
-  readonly wrong: Partial<Access> & { readonly topic?: string }
+  readonly wrong: Partial<ClientAuthSettings> & { readonly topic?: string }
   readonly says: RegExp
   /** Overrides `says` for clients whose error messages are less specific. */
   readonly others?: Partial<Readonly<Record<LoginClientName, RegExp>>>
@@ -30,7 +30,7 @@ interface Refusal {
 
 const names = Object.keys(clientLogins) as LoginClientName[]
 
-export function refusalTests(bench: LoginBench): Test[] {
+export function refusalTests(bench: LoginFixture): Test[] {
   const { elsewhere } = bench.node
   const refusals: readonly Refusal[] = [
     {
@@ -76,7 +76,7 @@ export function refusalTests(bench: LoginBench): Test[] {
 }
 
 /** Tests the rejection of a disabled mechanism. The node must not offer PLAIN. */
-export function mechanismTest(bench: LoginBench): Test {
+export function mechanismTest(bench: LoginFixture): Test {
   return refusalTest(bench, {
     name: 'a mechanism that is not enabled',
     way: 'PLAIN',
@@ -88,12 +88,12 @@ export function mechanismTest(bench: LoginBench): Test {
   })
 }
 
-function refusalTest({ node, clients }: LoginBench, refusal: Refusal): Test {
+function refusalTest({ node, clients }: LoginFixture, refusal: Refusal): Test {
   const { name, way, wrong, says, others = {}, logged } = refusal
   const { topic, ...differently } = wrong
   const hear = async (client: LoginClientName): Promise<string | undefined> => {
     const access = { ...node.accessOf(client, way), ...differently }
-    const asked = { topic: topic ?? client, group: client, value: 'refused', patienceMs: PATIENCE_MS }
+    const asked = { topic: topic ?? client, group: client, value: 'refused', patienceMs: CLIENT_TIMEOUT_MS }
     const heard = await clients
       .get(client)
       ?.enter({ access, ...asked })
@@ -105,7 +105,7 @@ function refusalTest({ node, clients }: LoginBench, refusal: Refusal): Test {
   }
   return {
     name: `refused: ${name}`,
-    timeoutMs: HEARD_MS_MAX,
+    timeoutMs: REJECTION_MS_MAX,
     async run() {
       await sleep(LOG_INTERVAL_MS)
       const before = node.log.length

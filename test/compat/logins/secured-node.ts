@@ -7,8 +7,8 @@ import path from 'node:path'
 import { packageRoot } from '../../../src/env/node/package-files.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../../src/chaos/processes/server.ts'
-import type { LoginWay } from '../../../harness/docs/client-logins.ts'
-import type { Access } from './access.ts'
+import type { ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
+import type { ClientAuthSettings } from './access.ts'
 import { AUDIENCE, ISSUER, TokenIssuer } from './token-issuer.ts'
 
 /** Port offsets. The harness checks readiness on the first listener, which has no authentication and grants no access. */
@@ -122,12 +122,12 @@ export class SecuredNode {
   }
 
   /** Returns the path of a client config file that the `chronik` commands generated. */
-  settingsFile(name: string, way: LoginWay, kind: 'properties' | 'kcat'): string {
+  settingsFile(name: string, way: ClientAuthMethod, kind: 'properties' | 'kcat'): string {
     const folder = way === 'certificate' || name === 'admin' ? 'secure' : 'clients'
     return this.#file(`${folder}/${name}.${kind}`)
   }
 
-  accessOf(name: string, way: LoginWay): Access {
+  accessOf(name: string, way: ClientAuthMethod): ClientAuthSettings {
     const { authorities, bootstrap } = this
     if (way === 'certificate') {
       const certificate = this.#file(`secure/${name}.pem`)

@@ -2,14 +2,14 @@
 
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { S3Client } from '../../../src/objects/s3-client.ts'
-import { fixedKeys } from '../../../src/objects/s3-keys.ts'
+import { staticKeySource } from '../../../src/objects/s3-keys.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { ACCESS_KEY, SECRET_KEY } from '../object-server.ts'
 
 /** The smallest part that S3 accepts. */
 export const PART_BYTES_MIN = 5 * 1024 * 1024
 
-export function clientOf(own: Pick<S3Options, 'endpoint' | 'bucket'> & Partial<S3Options>): S3Client {
+export function createTestS3Client(own: Pick<S3Options, 'endpoint' | 'bucket'> & Partial<S3Options>): S3Client {
   const options: S3Options = {
     region: 'us-east-1',
     isInPath: true,
@@ -21,6 +21,6 @@ export function clientOf(own: Pick<S3Options, 'endpoint' | 'bucket'> & Partial<S
     pageObjects: 1000,
     ...own,
   }
-  const keys = fixedKeys({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
+  const keys = staticKeySource({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
   return new S3Client(options, keys, nodeEnv())
 }

@@ -11,14 +11,15 @@ import { objectBody } from '../../../src/objects/object-body.ts'
 import { abortAbandonedUploads } from '../../../src/objects/s3-abandoned-uploads.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
 import { commandLine } from '../../../harness/command-line.ts'
-import { clientOf, PART_BYTES_MIN } from './client-of.ts'
+import { createTestS3Client, PART_BYTES_MIN } from './client-of.ts'
 
 const { values: given } = commandLine(import.meta.filename, {
   options: { endpoint: { type: 'string', default: '' }, bucket: { type: 'string', default: '' } },
 })
 
 let folders = 0
-const newClient = () => clientOf({ ...given, prefix: `contract/${folders++}/`, pageObjects: CONTRACT_PAGE_OBJECTS })
+const newClient = () =>
+  createTestS3Client({ ...given, prefix: `contract/${folders++}/`, pageObjects: CONTRACT_PAGE_OBJECTS })
 
 objectStoreContract('S3', (body) => body(new S3Store(newClient())))
 

@@ -11,7 +11,7 @@ export type ServerKind = (typeof SERVER_KINDS)[number]
 /** The number of consecutive ports that SeaweedFS needs, starting at the S3 port. The other servers need one. */
 export const SERVER_PORTS = 8
 
-export interface ServerPlace {
+export interface S3ServerConfig {
   /** Has the subdirectories `buckets` and `attributes`. */
   readonly directory: string
   readonly port: number
@@ -21,7 +21,7 @@ export interface ServerPlace {
 }
 
 export const serverCommands: Readonly<
-  Record<ServerKind, (place: ServerPlace) => readonly [program: string, ...args: string[]]>
+  Record<ServerKind, (place: S3ServerConfig) => readonly [program: string, ...args: string[]]>
 > = {
   versitygw: ({ directory, port }) => [
     s3Server.path,

@@ -6,17 +6,17 @@ import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { CommandProcess } from '../../../src/chaos/processes/command-process.ts'
-import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
-import { clientOf } from './client-of.ts'
+import { createTestS3Client } from './client-of.ts'
 import { SERVER_PORTS, type ServerKind } from './server-commands.ts'
 
 export const BUCKET = 'trial'
-export const TRIAL_PORTS = PORTS + SERVER_PORTS
+export const FIXTURE_PORT_COUNT = PORTS_PER_CLUSTER + SERVER_PORTS
 
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1]
@@ -37,7 +37,7 @@ function recordOf(partition: number, offset: number): string {
   return `${key}:${createHash('shake256', { outputLength: 2000 }).update(key).digest('hex')}`
 }
 
-export class StoreTrial {
+export class ObjectStoreFixture {
   readonly endpoint: string
   readonly #directory: string
   readonly #portBase: number
@@ -49,7 +49,7 @@ export class StoreTrial {
 
   constructor(kind: ServerKind, directory: string, portBase: number) {
     mkdirSync(directory, { recursive: true })
-    const port = portBase + PORTS
+    const port = portBase + PORTS_PER_CLUSTER
     this.endpoint = `http://127.0.0.1:${port}`
     this.#directory = directory
     this.#portBase = portBase
@@ -59,7 +59,7 @@ export class StoreTrial {
 
   async startServer(): Promise<void> {
     await this.#server.start()
-    const client = clientOf({ endpoint: this.endpoint, bucket: BUCKET })
+    const client = createTestS3Client({ endpoint: this.endpoint, bucket: BUCKET })
     await client.send({ doing: 'create the bucket', method: 'PUT' })
   }
 

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { cacheDirectory } from '../../../harness/install/cache.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { orInstall, works, required } from '../../../harness/install/provide.ts'
+import { aptInstallIfMissing, runsSuccessfully, throwIfMissing } from '../../../harness/install/provide.ts'
 
 const PYTHON_PACKAGES = [
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
@@ -38,8 +38,8 @@ async function cached(pins: string, fill: (directory: string) => Promise<void>):
 /** Installs the Python packages, and returns the interpreter's path. */
 export async function installPython(): Promise<string> {
   const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
-    const hasVenv = () => works('python3', ['-c', 'import ensurepip, venv'])
-    required(await orInstall(hasVenv, ['python3-venv']))
+    const hasVenv = () => runsSuccessfully('python3', ['-c', 'import ensurepip, venv'])
+    throwIfMissing(await aptInstallIfMissing(hasVenv, ['python3-venv']))
     await runOk('python3', ['-m', 'venv', directory], patient)
     await runOk(path.join(directory, 'bin/pip'), ['install', '-q', ...PYTHON_PACKAGES], patient)
   })

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import type { Context, Test } from '../suite.ts'
+import type { SuiteContext, Test } from '../suite.ts'
 import { installGo, installJavaScript, installPython } from './environment.ts'
 
 const here = import.meta.dirname
@@ -40,7 +40,7 @@ type Library = (jobs: readonly Job[]) => Promise<Outcome[]>
 
 const LIBRARIES = ['Python', 'Go', 'JavaScript', 'franz-go'] as const
 
-export function serializerTests(context: Context, url: string): Test[] {
+export function serializerTests(context: SuiteContext, url: string): Test[] {
   let prepared: Promise<Record<string, Library>> | undefined
   const perform = async (name: string, jobs: readonly Job[]): Promise<Outcome[]> =>
     (await (prepared ??= prepareLibraries(context)))[name]!(jobs)
@@ -75,7 +75,7 @@ export function serializerTests(context: Context, url: string): Test[] {
   ]
 }
 
-async function prepareLibraries(context: Context): Promise<Record<string, Library>> {
+async function prepareLibraries(context: SuiteContext): Promise<Record<string, Library>> {
   const [python, NODE_PATH, go] = await Promise.all([installPython(), installJavaScript(), installGo()])
   const cwd = path.join(context.directory, 'serializers')
   mkdirSync(cwd, { recursive: true })
@@ -98,7 +98,7 @@ async function prepareLibraries(context: Context): Promise<Record<string, Librar
 }
 
 /** Auto-registering writers share the default schema context. Lookup-only writers use one where no serializer has registered. */
-async function prepareJob(context: Context, baseUrl: string, format: Format, register: boolean): Promise<Job> {
+async function prepareJob(context: SuiteContext, baseUrl: string, format: Format, register: boolean): Promise<Job> {
   const { order, address, name } = FORMATS[format]
   const url = register ? baseUrl : `${baseUrl}/contexts/.declared`
   const topic = context.topic('orders')
@@ -125,7 +125,7 @@ async function registerSchema(url: string, subject: string, schema: object): Pro
 }
 
 /** Each topic must accept its own value, and reject the value of another format. */
-async function produce(context: Context, jobs: readonly Required<Job>[]): Promise<void> {
+async function produce(context: SuiteContext, jobs: readonly Required<Job>[]): Promise<void> {
   const { Kafka, logLevel, Partitioners } = kafkajs
   const kafka = new Kafka({ brokers: [context.server.bootstrap], logLevel: logLevel.NOTHING })
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })

@@ -9,7 +9,7 @@ export interface IntendedDifference {
 
 const PLACEHOLDER = 'The field has no meaning beside this error. Each broker sends its own filler.'
 
-export const INTENDED: readonly IntendedDifference[] = [
+export const INTENDED_DIFFERENCES: readonly IntendedDifference[] = [
   {
     script: /^group-configs/,
     line: /^set errors\.deadletterqueue\.topic\.name=(no-prefix|dlq\.a b): .* is INVALID_CONFIG, in Kafka NONE$/,

@@ -102,7 +102,7 @@ const impostorsOf = (producer: Producer): Record<string, Producer> => ({
 })
 
 /** Initializes the producer three times, so that its epoch is 2. */
-async function seasoned(c: Conversation): Promise<Producer> {
+async function initToEpochTwo(c: Conversation): Promise<Producer> {
   await init(c, '')
   await init(c, '')
   return init(c, 'init')
@@ -143,7 +143,7 @@ const initialization: Script = async (c) => {
 
 const versionOne: Script = async (c) => {
   const topic = await c.createTopic('t', 2)
-  const producer = await seasoned(c)
+  const producer = await initToEpochTwo(c)
   await end(c, 'commit nothing', V1.endTxn, producer, true)
   await end(c, 'abort nothing', V1.endTxn, producer, false)
   for (const produce of [9, 11])
@@ -202,7 +202,7 @@ const versionOne: Script = async (c) => {
 
 const versionTwo: Script = async (c) => {
   const topic = await c.createTopic('t', 2)
-  const idle = await seasoned(c)
+  const idle = await initToEpochTwo(c)
   await end(c, 'commit nothing', V2.endTxn, idle, true)
   const first = await end(c, 'abort nothing', V2.endTxn, idle, false)
   await describe(c, 'describe after aborting nothing')
@@ -261,7 +261,7 @@ const offsets =
   (versions: Versions): Script =>
   async (c) => {
     const topic = await c.createTopic('t', 1)
-    const producer = await seasoned(c)
+    const producer = await initToEpochTwo(c)
     const commit = (
       label: string,
       rest: object = {},

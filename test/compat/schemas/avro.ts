@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { builtFrom } from '../../../harness/install/cache.ts'
+import { buildCachePath } from '../../../harness/install/cache.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { avroFormat } from '../../../src/schemas/avro/format.ts'
@@ -13,7 +13,7 @@ import { mavenJars, provideJava } from '../../../harness/install/provide.ts'
 /** Throws at the first difference, and otherwise returns a summary. */
 export async function compareWithApacheAvro(directory: string, seed: number, count: number): Promise<string> {
   const pom = path.join(import.meta.dirname, 'pom.xml')
-  const jars = builtFrom('avro', [pom])
+  const jars = buildCachePath('avro', [pom])
   assert.ifError(await provideJava())
   await mavenJars(pom, jars)
   const pairs = Array.from({ length: count }, (_, i) => randomAvroPair(new Prng(`avro ${seed + i}`)))

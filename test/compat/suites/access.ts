@@ -5,8 +5,8 @@ import path from 'node:path'
 import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import {
   decisions,
-  packed,
-  type Question,
+  packBitsAsHex,
+  type AuthorizationQuery,
   type Scenario,
   scenario,
   SCENARIOS,
@@ -33,7 +33,7 @@ export const accessSuite: Suite = {
         })
         const told = finished.stdout.toString().trimEnd().split('\n')
         equal(told.length, SCENARIOS, 'scenarios that Kafka decided')
-        const text = `${told.map(packed).join('\n')}\n`
+        const text = `${told.map(packBitsAsHex).join('\n')}\n`
         if (process.env['WRITE_KAFKA_DECISIONS'] !== undefined) writeFileSync(fixture, text)
         if (text !== readFileSync(fixture, 'utf8')) throw new Error(`${fixture} is out of date`)
         for (const [seed, one] of scenarios.entries()) {
@@ -48,7 +48,7 @@ export const accessSuite: Suite = {
 
 function linesOf({ superusers, allowsUnruled, rules, questions }: Scenario): string[] {
   const line = (...words: readonly (string | number | boolean)[]): string => `${words.join('\t')}\n`
-  const ask = ({ principal, host, operation, resourceType, name }: Question): string =>
+  const ask = ({ principal, host, operation, resourceType, name }: AuthorizationQuery): string =>
     name === null
       ? line('any', principal, host, operation, resourceType)
       : line('ask', principal, host, operation, resourceType, name)

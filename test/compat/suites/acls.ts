@@ -7,7 +7,7 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { newestPython } from '../../../harness/install/provide.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const SETTINGS = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -34,7 +34,7 @@ export const aclsSuite: Suite = {
   },
 }
 
-async function secured(context: Context): Promise<Server> {
+async function secured(context: SuiteContext): Promise<Server> {
   const { kind } = context.server
   const directory = path.join(context.directory, 'acls')
   const free = { directory, port: await context.freePorts(2) }
@@ -43,7 +43,7 @@ async function secured(context: Context): Promise<Server> {
   return server
 }
 
-async function aclCommand(context: Context, bootstrap: string): Promise<void> {
+async function aclCommand(context: SuiteContext, bootstrap: string): Promise<void> {
   const topic = context.topic('acls')
   const acls = async (args: string): Promise<string> => {
     const all = ['--bootstrap-server', bootstrap, ...args.split(' ')]
@@ -79,7 +79,7 @@ async function aclCommand(context: Context, bootstrap: string): Promise<void> {
   equal(await rules('--resource-pattern-type any'), [], 'at the end')
 }
 
-async function byKafkajs(context: Context, bootstrap: string): Promise<void> {
+async function byKafkajs(context: SuiteContext, bootstrap: string): Promise<void> {
   const { Kafka, logLevel, AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } = kafkajs
   const resourceName = context.topic('acls')
   const rule = {

@@ -2,7 +2,7 @@
 
 import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 /** The cleaner runs every 15 s, and removing tombstones takes a second pass. */
 const WAIT_MS = 100_000
@@ -37,7 +37,7 @@ const COMPACTED = [
   { name: 'delete.retention.ms', value: '0' },
 ]
 
-async function newestStays(context: Context): Promise<void> {
+async function newestStays(context: SuiteContext): Promise<void> {
   const topic = context.topic('compacted')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })
   const send = (lines: readonly string[]) =>
@@ -89,7 +89,7 @@ async function newestStays(context: Context): Promise<void> {
 }
 
 /** Each value fills a segment. The active segment is never compacted, so the latest value before it survives too. */
-async function outlived(context: Context): Promise<void> {
+async function outlived(context: SuiteContext): Promise<void> {
   const topic = context.topic('outlived')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })
   for (const value of ['1', '2', '3']) {
@@ -107,7 +107,7 @@ async function outlived(context: Context): Promise<void> {
   }
 }
 
-async function keyless(context: Context): Promise<void> {
+async function keyless(context: SuiteContext): Promise<void> {
   const topic = context.topic('compacted-keys')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })
   const refused = await context.kcat.kcat(['-P', '-t', topic, '-p', '0'], { input: 'no key\n' }).then(

@@ -5,9 +5,9 @@ import type { RecordPage } from '../../../console/api/types.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
-export function encodingTests({ console }: ConsoleBench): readonly Test[] {
+export function encodingTests({ console }: ConsoleFixture): readonly Test[] {
   return [
     { name: 'encodings: produce and export with a schema', run: () => withSchema(console) },
     { name: 'encodings: binary keys are shown and found', run: () => binaryKeys(console) },

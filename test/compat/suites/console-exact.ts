@@ -6,9 +6,9 @@ import type { GroupDetail, GroupPage } from '../../../console/api/types.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
-export function exactTests(bench: ConsoleBench): readonly Test[] {
+export function dataFidelityTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'an opened record is whole and exact', run: () => wholeRecord(bench) },
     { name: 'large records can all be reached', run: () => largeRecords(bench) },
@@ -21,7 +21,7 @@ export function exactTests(bench: ConsoleBench): readonly Test[] {
 
 /** Creates the topic, produces each message separately, and opens the topic's messages view. */
 async function showTopic(
-  { console, cluster }: ConsoleBench,
+  { console, cluster }: ConsoleFixture,
   topic: string,
   messages: readonly Message[],
 ): Promise<void> {
@@ -43,7 +43,7 @@ function showsOffsets(console: ConsolePage, wanted: readonly number[]): Promise<
   return console.same('the offsets', shown, async () => wanted)
 }
 
-async function wholeRecord(bench: ConsoleBench): Promise<void> {
+async function wholeRecord(bench: ConsoleFixture): Promise<void> {
   const { console } = bench
   const { page } = console
   const key = `${'k'.repeat(400)}END`
@@ -60,7 +60,7 @@ async function wholeRecord(bench: ConsoleBench): Promise<void> {
   equal(await page.evaluate('navigator.clipboard.readText()'), value, 'the copy')
 }
 
-async function largeRecords(bench: ConsoleBench): Promise<void> {
+async function largeRecords(bench: ConsoleFixture): Promise<void> {
   const { console } = bench
   await showTopic(
     bench,
@@ -73,7 +73,7 @@ async function largeRecords(bench: ConsoleBench): Promise<void> {
   await console.shows(/^6 messages$/)
 }
 
-async function filterAndExport(bench: ConsoleBench): Promise<void> {
+async function filterAndExport(bench: ConsoleFixture): Promise<void> {
   const { console } = bench
   const { page } = console
   const order = (id: string): string => `{"order":{"id":123456789012345678${id}}}`
@@ -162,7 +162,7 @@ async function resetPartitions(console: ConsolePage): Promise<void> {
 }
 
 /** Mocks the responses of a node that has lost its quorum. */
-async function incomplete({ open, cluster }: ConsoleBench): Promise<void> {
+async function incomplete({ open, cluster }: ConsoleFixture): Promise<void> {
   const console = await open(cluster.httpPort(1))
   const { page } = console
   await console.api('/topics', 'POST', { name: 'outage', partitions: 1 })

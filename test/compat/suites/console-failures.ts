@@ -3,19 +3,19 @@
 import type { ClusterStatus, TopicDetail } from '../../../console/api/types.ts'
 import { equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
 /** The browser's error for an unreachable server. */
 const GONE = /net::ERR_/
 
-export function failureTests(bench: ConsoleBench): readonly Test[] {
+export function failureTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'a leader is killed', run: () => leaderKilled(bench) },
     { name: 'the node that serves the page is killed', run: () => ownNodeKilled(bench) },
   ]
 }
 
-async function leaderKilled({ console, cluster }: ConsoleBench): Promise<void> {
+async function leaderKilled({ console, cluster }: ConsoleFixture): Promise<void> {
   await console.api('/topics', 'POST', { name: 'failing', partitions: 3 })
   await console.go('')
   await console.shows('3 of 3 nodes are up')
@@ -44,7 +44,7 @@ async function leaderKilled({ console, cluster }: ConsoleBench): Promise<void> {
   await console.shows('3 of 3 nodes are up')
 }
 
-async function ownNodeKilled({ console, cluster }: ConsoleBench): Promise<void> {
+async function ownNodeKilled({ console, cluster }: ConsoleFixture): Promise<void> {
   await console.go('')
   await console.shows('Live from node 1')
   await cluster.kill(1)

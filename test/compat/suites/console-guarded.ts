@@ -5,7 +5,7 @@ import path from 'node:path'
 import { ChronikServer } from '../../../src/chaos/processes/server.ts'
 import { equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
 export const SASL_WITH_ACLS: readonly string[] = [
   'first.user.file=FILE',
@@ -14,8 +14,8 @@ export const SASL_WITH_ACLS: readonly string[] = [
 ]
 
 /** Runs `use` on the console of a separate node that requires authentication and reads its secret from a file. */
-export async function guarded(
-  { open, cluster, directory }: ConsoleBench,
+export async function withSecuredConsole(
+  { open, cluster, directory }: ConsoleFixture,
   given: { readonly name: string; readonly secret: string; readonly settings: readonly string[] },
   use: (console: ConsolePage) => Promise<void>,
 ): Promise<void> {

@@ -4,13 +4,13 @@ import { commandsFor } from '../../../src/cli/testing/run-command.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
-export const linkTests = (bench: ConsoleBench): readonly Test[] => [
+export const linkTests = (bench: ConsoleFixture): readonly Test[] => [
   { name: 'links: state and lag of a linked topic', run: () => followed(bench) },
 ]
 
-async function followed({ console, cluster }: ConsoleBench): Promise<void> {
+async function followed({ console, cluster }: ConsoleFixture): Promise<void> {
   await console.go('links')
   await console.shows('There are no linked topics')
   const source = await Chronik.start()

@@ -3,10 +3,10 @@
 import { equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import { guarded, SASL_WITH_ACLS } from './console-guarded.ts'
-import type { ConsoleBench } from './console.ts'
+import { withSecuredConsole, SASL_WITH_ACLS } from './console-guarded.ts'
+import type { ConsoleFixture } from './console.ts'
 
-export function securityTests(bench: ConsoleBench): readonly Test[] {
+export function securityTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'users and ACLs', run: () => usersAndAcls(bench) },
     { name: 'ACLs without an authorizer', run: () => noAuthorizer(bench.console) },
@@ -29,9 +29,9 @@ async function submit(console: ConsolePage, action: string): Promise<void> {
   await dialog.waitFor({ state: 'detached' })
 }
 
-function usersAndAcls(bench: ConsoleBench): Promise<void> {
+function usersAndAcls(bench: ConsoleFixture): Promise<void> {
   const given = { name: 'with-acls', secret: 'admin:right', settings: [...SASL_WITH_ACLS, 'super.users=User:admin'] }
-  return guarded(bench, given, async (console) => {
+  return withSecuredConsole(bench, given, async (console) => {
     const { page } = console
     /** For a topic that does not exist: 401 not authenticated, 403 not authorized, 404 authorized. */
     const readStatus = async (password: string): Promise<number> => {

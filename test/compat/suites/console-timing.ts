@@ -3,12 +3,12 @@
 import { equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
 /** Long enough for the page to render, but shorter than any of the console's timers. */
 const FRAMES_MS = 100
 
-export function timingTests(bench: ConsoleBench): readonly Test[] {
+export function timingTests(bench: ConsoleFixture): readonly Test[] {
   const test = (name: string, topic: string, use: Use): Test => ({ name, run: () => withStillClock(bench, topic, use) })
   return [
     test("a confirmation is not cleared by the previous one's timer", 'confirmed', confirmations),
@@ -21,7 +21,7 @@ export function timingTests(bench: ConsoleBench): readonly Test[] {
 type Use = (console: ConsolePage, topic: string) => Promise<void>
 
 /** Runs `use` on the messages view of a new topic, with a paused clock that the test advances. */
-async function withStillClock(bench: ConsoleBench, topic: string, use: Use): Promise<void> {
+async function withStillClock(bench: ConsoleFixture, topic: string, use: Use): Promise<void> {
   const console = await bench.open(bench.cluster.httpPort(1))
   const { page } = console
   try {

@@ -8,9 +8,9 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
-export function transactionTests({ console, cluster }: ConsoleBench): readonly Test[] {
+export function transactionTests({ console, cluster }: ConsoleFixture): readonly Test[] {
   const withClient = (run: (console: ConsolePage, client: Cluster) => Promise<void>) => () =>
     withClusterAt(nodeEnv(), cluster.bootstrap(), (client) => run(console, client))
   return [

@@ -4,10 +4,10 @@ import type { RecordPage, TopicDetail } from '../../../console/api/types.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import { guarded, SASL_WITH_ACLS } from './console-guarded.ts'
-import type { ConsoleBench } from './console.ts'
+import { withSecuredConsole, SASL_WITH_ACLS } from './console-guarded.ts'
+import type { ConsoleFixture } from './console.ts'
 
-export function useTests(bench: ConsoleBench): readonly Test[] {
+export function consoleWorkflowTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'create a topic, write, find, delete', run: () => wholeLife(bench.console) },
     { name: 'messages by offset, time, key and text', run: () => searches(bench.console) },
@@ -140,7 +140,7 @@ async function keys(console: ConsolePage): Promise<void> {
   await console.page.getByRole('dialog').waitFor({ state: 'detached' })
 }
 
-async function themes({ open, cluster }: ConsoleBench): Promise<void> {
+async function themes({ open, cluster }: ConsoleFixture): Promise<void> {
   const console = await open(cluster.httpPort(2), { colorScheme: 'dark' })
   const brightness = async (): Promise<number> => {
     const colour = await console.page.evaluate<string>('getComputedStyle(document.documentElement).backgroundColor')
@@ -157,10 +157,10 @@ async function themes({ open, cluster }: ConsoleBench): Promise<void> {
   await console.page.close()
 }
 
-function token(bench: ConsoleBench): Promise<void> {
+function token(bench: ConsoleFixture): Promise<void> {
   const secret = 'open-sesame-123456'
   const given = { name: 'with-token', secret, settings: ['http.token.file=FILE'] }
-  return guarded(bench, given, async (console) => {
+  return withSecuredConsole(bench, given, async (console) => {
     await console.shows('This node requires a token')
     await console.fill('Token', 'wrong')
     await console.press('Continue')
@@ -171,10 +171,10 @@ function token(bench: ConsoleBench): Promise<void> {
   })
 }
 
-function login(bench: ConsoleBench): Promise<void> {
+function login(bench: ConsoleFixture): Promise<void> {
   const user = '<b>admin</b>'
   const given = { name: 'with-login', secret: `${user}:right`, settings: SASL_WITH_ACLS }
-  return guarded(bench, given, async (console) => {
+  return withSecuredConsole(bench, given, async (console) => {
     await console.fill('User', user)
     await console.fill('Password', 'wrong')
     await console.press(/^Log in$/)

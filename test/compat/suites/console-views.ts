@@ -12,14 +12,14 @@ import type {
   TopicDetail,
   TopicRow,
 } from '../../../console/api/types.ts'
-import { bytes, count, many } from '../../../console/words/format.ts'
+import { bytes, count, pluralize } from '../../../console/words/format.ts'
 import { check, equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
-import type { ConsoleBench } from './console.ts'
+import type { ConsoleFixture } from './console.ts'
 
 const TOPICS = 60
 
-export function viewTests(bench: ConsoleBench): readonly Test[] {
+export function viewTests(bench: ConsoleFixture): readonly Test[] {
   return [
     { name: 'overview: nodes, leaders and the sentence', run: () => overview(bench) },
     { name: 'topics: list, order, search and pages', run: () => topics(bench) },
@@ -31,7 +31,7 @@ export function viewTests(bench: ConsoleBench): readonly Test[] {
   ]
 }
 
-async function overview({ console }: ConsoleBench): Promise<void> {
+async function overview({ console }: ConsoleFixture): Promise<void> {
   await console.go('')
   await console.shows('3 of 3 nodes are up')
   await console.shows('One node can fail without stopping them.')
@@ -41,13 +41,13 @@ async function overview({ console }: ConsoleBench): Promise<void> {
     () => cards.allInnerTexts(),
     async () => {
       const { nodes, partitions } = await console.api<ClusterStatus>('/cluster')
-      return nodes.map(({ leaders }) => `leader of ${count(leaders)} of ${many(partitions.total, 'partition')}`)
+      return nodes.map(({ leaders }) => `leader of ${count(leaders)} of ${pluralize(partitions.total, 'partition')}`)
     },
   )
   equal(await console.page.locator('.chart canvas').count(), 4, 'charts')
 }
 
-async function topics({ console }: ConsoleBench): Promise<void> {
+async function topics({ console }: ConsoleFixture): Promise<void> {
   for (let i = 0; i < TOPICS; i++) {
     await console.api('/topics', 'POST', { name: `view-${i}`, partitions: 1 + (i % 3) })
   }
@@ -85,7 +85,7 @@ async function topics({ console }: ConsoleBench): Promise<void> {
   await console.shows('No topic has “nowhere” in its name')
 }
 
-async function topic({ console }: ConsoleBench): Promise<void> {
+async function topic({ console }: ConsoleFixture): Promise<void> {
   await console.api('/topics', 'POST', { name: 'placed', partitions: 3 })
   await console.go('topics/placed')
   await console.same(
@@ -117,7 +117,7 @@ async function topic({ console }: ConsoleBench): Promise<void> {
   equal(set['retention.ms'], '3600000', 'retention.ms')
 }
 
-async function groups({ console, cluster }: ConsoleBench): Promise<void> {
+async function groups({ console, cluster }: ConsoleFixture): Promise<void> {
   await console.api('/topics', 'POST', { name: 'read', partitions: 1 })
   for (let i = 0; i < 5; i++) {
     await console.api('/topics/read/records', 'POST', { value: `message ${i}` })
@@ -170,7 +170,7 @@ async function groups({ console, cluster }: ConsoleBench): Promise<void> {
   )
 }
 
-async function events({ console }: ConsoleBench): Promise<void> {
+async function events({ console }: ConsoleFixture): Promise<void> {
   await console.go('events')
   const shown = console.page.locator('.events li')
   const all = async (): Promise<readonly ClusterEvent[]> =>
@@ -192,7 +192,7 @@ async function events({ console }: ConsoleBench): Promise<void> {
   )
 }
 
-async function configs({ console }: ConsoleBench): Promise<void> {
+async function configs({ console }: ConsoleFixture): Promise<void> {
   await console.go('configs')
   const names = console.page.locator('.configs code')
   const { configs: all } = await console.api<{ configs: readonly ConfigEntry[] }>('/configs?node=2')
@@ -207,7 +207,7 @@ async function configs({ console }: ConsoleBench): Promise<void> {
   check(found.includes('broker.rack') && found.length < all.length, found.join())
 }
 
-async function chaos({ console }: ConsoleBench): Promise<void> {
+async function chaos({ console }: ConsoleFixture): Promise<void> {
   await console.go('chaos')
   const [report] = (await console.api<{ reports: readonly ChaosReport[] }>('/chaos')).reports
   check(report !== undefined, 'the API lists no report')

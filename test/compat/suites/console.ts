@@ -6,22 +6,22 @@ import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
 import { openBrowser } from '../../../harness/browser.ts'
 import { equal } from '../clients/host.ts'
 import { ConsolePage } from '../console-page.ts'
-import type { Context, Suite, Test } from '../suite.ts'
+import type { SuiteContext, Suite, Test } from '../suite.ts'
 import { encodingTests } from './console-encodings.ts'
-import { exactTests } from './console-exact.ts'
+import { dataFidelityTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
 import { linkTests } from './console-links.ts'
 import { securityTests } from './console-security.ts'
 import { timingTests } from './console-timing.ts'
 import { transactionTests } from './console-transactions.ts'
-import { useTests } from './console-use.ts'
+import { consoleWorkflowTests } from './console-use.ts'
 import { viewTests } from './console-views.ts'
 import { writeSampleReport } from './console-report.ts'
 
 const PORT_BASE = 23_200
 
 /** The cluster and the open page that all tests of the console suite share. */
-export interface ConsoleBench {
+export interface ConsoleFixture {
   readonly cluster: ClusterProcesses
   /** Served by node 1. */
   readonly console: ConsolePage
@@ -37,8 +37,8 @@ export const consoleSuite: Suite = {
     const bench = await prepare(context)
     return [
       viewTests,
-      useTests,
-      exactTests,
+      consoleWorkflowTests,
+      dataFidelityTests,
       encodingTests,
       transactionTests,
       linkTests,
@@ -51,7 +51,7 @@ export const consoleSuite: Suite = {
   },
 }
 
-async function prepare(context: Context): Promise<ConsoleBench> {
+async function prepare(context: SuiteContext): Promise<ConsoleFixture> {
   const directory = path.join(context.directory, 'console')
   const reports = path.join(directory, 'reports')
   writeSampleReport(reports)
@@ -64,7 +64,7 @@ async function prepare(context: Context): Promise<ConsoleBench> {
   context.atEnd(() => cluster.close())
   const [browser] = await Promise.all([openBrowser(), cluster.open()])
   context.atEnd(() => browser.close())
-  const open: ConsoleBench['open'] = (port, options) => ConsolePage.open(browser, port, options)
+  const open: ConsoleFixture['open'] = (port, options) => ConsolePage.open(browser, port, options)
   return { cluster, console: await open(cluster.httpPort(1)), open, directory }
 }
 

@@ -1,8 +1,8 @@
 // Four client libraries in one group of the consumer protocol (KIP-848), on three nodes, while members and nodes are killed.
 
 import { equal } from '../clients/host.ts'
-import { TIMEOUT_MS, Trial } from '../groups/trial.ts'
-import { assertNone, doubleOwners, recordsWith } from '../groups/verdicts.ts'
+import { TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
+import { assertNone, ownershipViolations, recordsWith } from '../groups/verdicts.ts'
 import type { Library } from '../groups/workers.ts'
 import type { Suite } from '../suite.ts'
 
@@ -15,7 +15,7 @@ export const consumerProtocolSuite: Suite = {
   needs: ['java', 'python-newest', 'go'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
-    const trial = await Trial.open(context, 'consumer-protocol', PARTITIONS)
+    const trial = await GroupFixture.open(context, 'consumer-protocol', PARTITIONS)
     trial.startProducing(PARTITIONS, String)
     return [
       { name: 'four libraries convert a classic group', run: () => convert(trial) },
@@ -28,7 +28,7 @@ export const consumerProtocolSuite: Suite = {
 }
 
 /** Waits until the group consists of the running workers, and each of them reads. */
-async function settle(trial: Trial): Promise<void> {
+async function settle(trial: GroupFixture): Promise<void> {
   await trial.untilAllReport('read')
   await trial.until('a stable group of the running workers', async () => {
     const { state, members } = await trial.describeGroup()
@@ -36,7 +36,7 @@ async function settle(trial: Trial): Promise<void> {
   })
 }
 
-async function convert(trial: Trial): Promise<void> {
+async function convert(trial: GroupFixture): Promise<void> {
   trial.workers.start('librdkafka', 'classic')
   await settle(trial)
   equal((await trial.describeGroup()).type, 'classic', 'the type of the group')
@@ -45,19 +45,19 @@ async function convert(trial: Trial): Promise<void> {
   equal((await trial.describeGroup()).type, 'consumer', 'the type of the group')
 }
 
-async function failOver(trial: Trial): Promise<void> {
+async function failOver(trial: GroupFixture): Promise<void> {
   await trial.crash((await trial.describeGroup()).coordinator)
   await settle(trial)
 }
 
-async function cycleClassicMember(trial: Trial): Promise<void> {
+async function cycleClassicMember(trial: GroupFixture): Promise<void> {
   await trial.workers.stop(trial.workers.running.find(({ protocol }) => protocol === 'classic')!)
   await settle(trial)
   trial.workers.start('librdkafka', 'classic')
   await settle(trial)
 }
 
-async function killBoth(trial: Trial): Promise<void> {
+async function killBoth(trial: GroupFixture): Promise<void> {
   for (const worker of trial.workers.running) {
     if (worker.protocol === 'classic') continue
     const { coordinator } = await trial.describeGroup()
@@ -67,7 +67,7 @@ async function killBoth(trial: Trial): Promise<void> {
   await settle(trial)
 }
 
-async function judge(trial: Trial): Promise<void> {
+async function judge(trial: GroupFixture): Promise<void> {
   const { workers, produced } = trial
   await trial.stopProducing()
   await trial.until('every record to be read', () => {
@@ -75,7 +75,7 @@ async function judge(trial: Trial): Promise<void> {
     return [...produced.keys()].every((key) => read.has(key))
   })
   await Promise.all(workers.running.map((worker) => workers.stop(worker)))
-  assertNone(doubleOwners(workers.events))
+  assertNone(ownershipViolations(workers.events))
   const count = (type: string): number => workers.events.filter((one) => one.type === type).length
   console.log(`        ${produced.size} records, ${count('read')} reads, ${count('assigned')} partitions assigned`)
 }

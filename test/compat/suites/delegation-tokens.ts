@@ -6,7 +6,7 @@ import { packageRoot } from '../../../src/env/node/package-files.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const LOGIN_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule'
 
@@ -16,7 +16,7 @@ export const delegationTokensSuite: Suite = {
   tests: (context) => [{ name: 'DelegationTokenCommand', run: () => delegationTokens(context) }],
 }
 
-async function withLogins(context: Context): Promise<string> {
+async function withLogins(context: SuiteContext): Promise<string> {
   const directory = path.join(context.directory, 'delegation-tokens')
   const port = await context.freePorts(3)
   const bootstrap = `127.0.0.1:${port + 2}`
@@ -32,7 +32,7 @@ async function withLogins(context: Context): Promise<string> {
   return bootstrap
 }
 
-async function delegationTokens(context: Context): Promise<void> {
+async function delegationTokens(context: SuiteContext): Promise<void> {
   const bootstrap = await withLogins(context)
   const configFor = (name: string, options: string): string => {
     const file = path.join(context.directory, `${name}.properties`)

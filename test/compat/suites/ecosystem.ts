@@ -10,8 +10,8 @@ import { connectPipeline, flinkPipeline, springPipeline, streamsPipeline } from 
 import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
 import { javaProgram } from '../ecosystem/java.ts'
-import { provideJava, required } from '../../../harness/install/provide.ts'
-import type { Context, Suite } from '../suite.ts'
+import { provideJava, throwIfMissing } from '../../../harness/install/provide.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 /** Includes the download of the libraries. */
 const timeoutMs = 900_000
@@ -20,7 +20,7 @@ export const ecosystemSuite: Suite = {
   name: 'ecosystem',
   needs: ['kcat'],
   async tests(context) {
-    required(await provideJava())
+    throwIfMissing(await provideJava())
     const tests = {
       'Streams counts at least once, and restores its state after a kill': streams,
       'Connect copies a file in distributed mode': connect,
@@ -47,25 +47,25 @@ export const ecosystemSuite: Suite = {
 }
 
 /** An input topic with the values 0, 1 and 2 in each of two partitions, and an empty output topic. */
-async function topics(context: Context): Promise<[input: string, output: string]> {
+async function topics(context: SuiteContext): Promise<[input: string, output: string]> {
   const [input, output] = [context.topic('in'), context.topic('out')]
   await context.createTopics({ topic: input, numPartitions: 2 }, { topic: output })
   await context.send(input, 2, 0, 3)
   return [input, output]
 }
 
-async function values(context: Context, topic: string): Promise<string[]> {
+async function values(context: SuiteContext, topic: string): Promise<string[]> {
   const { stdout } = await context.kcat.kcat(['-C', '-t', topic, '-o', 'beginning', '-e', '-q'])
   return stdout.toString().split('\n').filter(Boolean)
 }
 
-async function copied(context: Context, program: Program, topic: string): Promise<void> {
+async function copied(context: SuiteContext, program: Program, topic: string): Promise<void> {
   await program.until('the copy', async () => (await values(context, topic)).length >= 6)
   equal((await values(context, topic)).sort().join(), '0,0,1,1,2,2', 'the copy')
 }
 
 /** Waits until the group has committed offset 3 in both partitions. */
-function committed(context: Context, program: Program, groupId: string, topic: string) {
+function committed(context: SuiteContext, program: Program, groupId: string, topic: string) {
   return context.withAdmin((admin) =>
     program.until('the committed offsets', async () => {
       const [offsets] = await admin.fetchOffsets({ groupId, topics: [topic] })
@@ -74,7 +74,7 @@ function committed(context: Context, program: Program, groupId: string, topic: s
   )
 }
 
-async function streams(context: Context): Promise<void> {
+async function streams(context: SuiteContext): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'streams', 'StreamsCount')
   const start = (state: string) => java(context.server.bootstrap, input, output, path.join(context.directory, state))
@@ -103,7 +103,7 @@ async function streams(context: Context): Promise<void> {
   await second.kill()
 }
 
-async function connect(context: Context): Promise<void> {
+async function connect(context: SuiteContext): Promise<void> {
   const file = (name: string): string => path.join(context.directory, name)
   const topic = context.topic('lines')
   const url = `http://127.0.0.1:${await context.freePorts(1)}`
@@ -130,7 +130,7 @@ async function connect(context: Context): Promise<void> {
   equal(worker.output.match(/^\S+ ERROR .*/gm)?.join('\n') ?? '', '', 'errors of the worker')
 }
 
-async function flink(context: Context): Promise<void> {
+async function flink(context: SuiteContext): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'flink', 'FlinkCopy')
   const job = java(context.server.bootstrap, input, output)
@@ -140,7 +140,7 @@ async function flink(context: Context): Promise<void> {
   await job.kill()
 }
 
-async function debezium(context: Context): Promise<void> {
+async function debezium(context: SuiteContext): Promise<void> {
   const topic = context.topic('changes')
   await context.createTopics({ topic })
   const java = await javaProgram(context, 'debezium', 'DebeziumCapture')
@@ -164,7 +164,7 @@ async function debezium(context: Context): Promise<void> {
   }
 }
 
-async function spark(context: Context): Promise<void> {
+async function spark(context: SuiteContext): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'spark', 'SparkCopy')
   const query = java(context.server.bootstrap, input, output, path.join(context.directory, 'spark'))

@@ -3,7 +3,7 @@
 // that the run waits for rebalances and kills the server only once.
 
 import { waitFor } from '../../../harness/wait.ts'
-import type { ClientName, Context, Suite, Test } from '../suite.ts'
+import type { ClientName, SuiteContext, Suite, Test } from '../suite.ts'
 import type { Client, MemberStatus } from '../client.ts'
 
 const partitions = 4
@@ -42,7 +42,7 @@ export const groupsSuite: Suite = {
   },
 }
 
-function newGroup(context: Context, name: ClientName): Group {
+function newGroup(context: SuiteContext, name: ClientName): Group {
   const topic = context.topic(`groups-${name}`)
   return { client: context.client(name), topic, id: `${topic}-group`, failure: undefined }
 }
@@ -75,7 +75,7 @@ function together(groups: Map<ClientName, Group>, name: string, body: (group: Gr
   }))
 }
 
-async function createAll(context: Context, groups: readonly Group[]): Promise<void> {
+async function createAll(context: SuiteContext, groups: readonly Group[]): Promise<void> {
   await context.createTopics(...groups.map(({ topic }) => ({ topic, numPartitions: partitions })))
   for (const { topic } of groups) await context.send(topic, partitions, 0, 100)
 }
@@ -112,7 +112,7 @@ async function first(group: Group): Promise<void> {
   })
 }
 
-async function second(context: Context, group: Group): Promise<void> {
+async function second(context: SuiteContext, group: Group): Promise<void> {
   await group.client.join(`${group.id}-b`, group.topic, group.id)
   await until(group, ['a', 'b'], 'two partitions each', ([a, b]) => {
     const all = new Set([...(a?.assigned ?? []), ...(b?.assigned ?? [])])
@@ -124,7 +124,7 @@ async function second(context: Context, group: Group): Promise<void> {
   await until(group, ['a', 'b'], 'all new records at one of the two', arrived)
 }
 
-async function commitBoth(context: Context, group: Group, expected: number): Promise<void> {
+async function commitBoth(context: SuiteContext, group: Group, expected: number): Promise<void> {
   for (const member of ['a', 'b']) {
     const committed = await group.client.commit(`${group.id}-${member}`)
     const wrong = Object.entries(committed).filter(([, offset]) => offset !== expected)
@@ -134,7 +134,7 @@ async function commitBoth(context: Context, group: Group, expected: number): Pro
   await committedIs(context, group, expected)
 }
 
-async function committedIs(context: Context, group: Group, expected: number): Promise<void> {
+async function committedIs(context: SuiteContext, group: Group, expected: number): Promise<void> {
   const { id, topic } = group
   let offsets: readonly string[] = []
   await context.withAdmin((admin) =>
@@ -159,13 +159,13 @@ async function retriable<T>(promise: Promise<T>, none: T): Promise<T> {
   }
 }
 
-async function killAndRestart(context: Context): Promise<void> {
+async function killAndRestart(context: SuiteContext): Promise<void> {
   await context.server.kill()
   await context.server.start()
 }
 
 /** Checks that the existing members recover on their own: they consume new records and can commit. */
-async function goOn(context: Context, group: Group): Promise<void> {
+async function goOn(context: SuiteContext, group: Group): Promise<void> {
   if (group.client.name === 'kcat') {
     // kcat exits when it loses its only broker, so start its members again.
     await Promise.all(['a', 'b'].map((member) => group.client.leave(`${group.id}-${member}`)))
@@ -197,7 +197,7 @@ async function closeBoth({ client, id }: Group): Promise<void> {
   await Promise.all(['a', 'b'].map((member) => client.leave(`${id}-${member}`)))
 }
 
-async function resume(context: Context, group: Group): Promise<void> {
+async function resume(context: SuiteContext, group: Group): Promise<void> {
   await context.send(group.topic, partitions, 210, 10)
   await group.client.join(`${group.id}-c`, group.topic, group.id)
   await until(group, ['c'], 'exactly the ten new records of each partition', ([c]) => {
@@ -210,7 +210,7 @@ async function resume(context: Context, group: Group): Promise<void> {
 }
 
 /** Mixes three client libraries in one group. All support the range assignor, and each decodes the others' metadata. */
-async function mixed(context: Context): Promise<void> {
+async function mixed(context: SuiteContext): Promise<void> {
   const topic = context.topic('groups-mixed')
   await context.createTopics({ topic, numPartitions: 6 })
   await context.send(topic, 6, 0, 20)

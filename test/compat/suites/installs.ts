@@ -6,8 +6,8 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { cacheDirectory } from '../../../harness/install/cache.ts'
 import { check } from '../clients/host.ts'
-import { type Finished, run, runOk } from '../../../src/chaos/processes/process.ts'
-import type { Context, Suite, Test } from '../suite.ts'
+import { type FinishedProcess, run, runOk } from '../../../src/chaos/processes/process.ts'
+import type { SuiteContext, Suite, Test } from '../suite.ts'
 
 const repository = path.resolve(import.meta.dirname, '../../..')
 const NODE_MAJOR_MIN = 24
@@ -50,7 +50,7 @@ export const installsSuite: Suite = {
 }
 
 function waysToInstall(
-  context: Context,
+  context: SuiteContext,
   tools: Tools,
   { directory, tarball }: { readonly directory: string; readonly tarball: string },
 ): Test[] {
@@ -125,7 +125,7 @@ async function install(use: Use, args: readonly string[]): Promise<void> {
 
 async function writeAndRead(use: Use, chronik: readonly string[]): Promise<void> {
   const [program = '', ...first] = chronik
-  const client = (...args: string[]): Promise<Finished> => {
+  const client = (...args: string[]): Promise<FinishedProcess> => {
     const all = [...first, ...args, '--bootstrap', use.bootstrap]
     return runOk(program, all, { ...inside(use), input: 'a record\n' })
   }

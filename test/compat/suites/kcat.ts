@@ -1,7 +1,7 @@
 // Tests the commonly used modes of kcat.
 
 import { type Codec, codecs } from '../client.ts'
-import type { Context, Suite, Test } from '../suite.ts'
+import type { SuiteContext, Suite, Test } from '../suite.ts'
 import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 
@@ -26,7 +26,7 @@ export const kcatSuite: Suite = {
   },
 }
 
-async function metadata(context: Context): Promise<void> {
+async function metadata(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-meta')
   await context.createTopics({ topic, numPartitions: 3 })
   const out = (await context.kcat.kcat(['-L', '-t', topic])).stdout.toString()
@@ -36,7 +36,7 @@ async function metadata(context: Context): Promise<void> {
   check(/partition 0, leader (\d+), replicas: \1, isrs: \1/.test(out), out)
 }
 
-async function metadataJson(context: Context): Promise<void> {
+async function metadataJson(context: SuiteContext): Promise<void> {
   const parsed = JSON.parse((await context.kcat.kcat(['-L', '-J'])).stdout.toString()) as {
     controllerid: number
     brokers: { id: number; name: string }[]
@@ -45,14 +45,14 @@ async function metadataJson(context: Context): Promise<void> {
   equal(parsed.controllerid, parsed.brokers[0]?.id, 'controller')
 }
 
-async function roundTrip(context: Context): Promise<void> {
+async function roundTrip(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-new')
   await context.kcat.kcat(['-P', '-t', topic], { input: 'one\ntwo\nthree\n' })
   const { stdout } = await context.kcat.kcat(['-C', '-t', topic, '-e', '-q', '-f', '%p %o %s\\n'])
   equal(stdout.toString(), '0 0 one\n0 1 two\n0 2 three\n', 'what was read')
 }
 
-async function withCodec(context: Context, codec: Codec): Promise<void> {
+async function withCodec(context: SuiteContext, codec: Codec): Promise<void> {
   const topic = context.topic(`kcat-${codec}`)
   await context.createTopics({ topic, numPartitions: 1 })
   const lines = `${Array.from({ length: 2000 }, (_, i) => `line ${i} ${'x'.repeat(i % 97)}`).join('\n')}\n`
@@ -61,7 +61,7 @@ async function withCodec(context: Context, codec: Codec): Promise<void> {
   check(stdout.toString() === lines, 'the lines came back as they were')
 }
 
-async function keysHeadersNulls(context: Context): Promise<void> {
+async function keysHeadersNulls(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-headers')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.kcat.kcat(['-P', '-t', topic, '-K:', '-H', 'a=1', '-H', 'b=two'], { input: 'k:v\n' })
@@ -70,7 +70,7 @@ async function keysHeadersNulls(context: Context): Promise<void> {
   equal(stdout.toString(), 'k|v|1|a=1,b=two\ngone||-1|\n', 'what was read')
 }
 
-async function byKey(context: Context): Promise<void> {
+async function byKey(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-keys')
   await context.createTopics({ topic, numPartitions: 8 })
   const lines = Array.from({ length: 400 }, (_, i) => `key${i % 40}:${i}`).join('\n')
@@ -89,7 +89,7 @@ async function byKey(context: Context): Promise<void> {
   )
 }
 
-async function offsetsByTimestamp(context: Context): Promise<void> {
+async function offsetsByTimestamp(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-times')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.kcat.kcat(['-P', '-t', topic], { input: 'a\nb\n' })
@@ -108,7 +108,7 @@ async function offsetsByTimestamp(context: Context): Promise<void> {
   equal(stdout.toString(), 'c\n', 'read from a time')
 }
 
-async function startOffsets(context: Context): Promise<void> {
+async function startOffsets(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-offsets')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.kcat.kcat(['-P', '-t', topic], { input: '0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n' })
@@ -123,7 +123,7 @@ async function startOffsets(context: Context): Promise<void> {
   equal(await read('5', '-X', 'fetch.message.max.bytes=80'), '56789', 'with tiny fetches')
 }
 
-async function allAcks(context: Context): Promise<void> {
+async function allAcks(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-acks')
   await context.createTopics({ topic, numPartitions: 1 })
   for (const acks of ['0', '1', 'all']) {
@@ -135,7 +135,7 @@ async function allAcks(context: Context): Promise<void> {
 }
 
 /** The consumer fetches with a max wait of ten seconds, and a new record must complete the fetch early. */
-async function longPoll(context: Context): Promise<void> {
+async function longPoll(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-poll')
   await context.createTopics({ topic, numPartitions: 1 })
   const waitLong = ['-X', 'fetch.wait.max.ms=10000', '-X', 'fetch.min.bytes=1']
@@ -159,7 +159,7 @@ async function longPoll(context: Context): Promise<void> {
   check(tookMs < 3_000, `the record took ${tookMs} ms to a waiting consumer`)
 }
 
-async function large(context: Context): Promise<void> {
+async function large(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-large')
   await context.createTopics({ topic, numPartitions: 1 })
   const line = 'y'.repeat(900_000)
@@ -168,7 +168,7 @@ async function large(context: Context): Promise<void> {
   check(stdout.toString() === `${line}\n`, `${stdout.length} bytes came back`)
 }
 
-async function unknownTopic(context: Context): Promise<void> {
+async function unknownTopic(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-absent')
   const failure = await context.kcat.kcat(['-C', '-t', topic, '-e', '-q', '-X', 'allow.auto.create.topics=false']).then(
     () => 'no error',

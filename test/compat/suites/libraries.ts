@@ -1,6 +1,6 @@
 // One suite for each client library: the scenarios that its own program lists, run one after the other.
 
-import { clientNeeds } from '../suite.ts'
+import { clientDependencies } from '../suite.ts'
 import type { ClientName, Suite } from '../suite.ts'
 
 /** The APIs that a scenario needs beyond the basic ones: DeleteGroups (42) and OffsetDelete (47). */
@@ -15,7 +15,7 @@ const apis: Readonly<Record<string, readonly number[]>> = {
 function librarySuite(name: Exclude<ClientName, 'kcat'>): Suite {
   return {
     name,
-    needs: clientNeeds[name],
+    needs: clientDependencies[name],
     async tests(context) {
       const client = context.host(name)
       const scenarios = await client.scenarios()

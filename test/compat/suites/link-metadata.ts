@@ -7,7 +7,7 @@ import { parseAddress } from '../../../src/base/given-values.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { readCommandConfig } from '../../../src/cli/connect/command-config.ts'
-import { commandsFor, type Setting } from '../../../src/cli/testing/run-command.ts'
+import { commandsFor, type CommandRunSetup } from '../../../src/cli/testing/run-command.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../../src/client/connection.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
@@ -16,12 +16,12 @@ import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { SOURCE_VERSIONS, type SourceVersion } from '../link/kafka-source.ts'
 import { PASSWORD, type SecuredSource, SESSION_MS, startSecuredSource } from '../link/secured-source.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const WAIT_MS = 60_000
 
 /** Runs a command, asserts its exit code, and returns what it printed. */
-type Run = (line: string, setting?: Setting & { readonly exit?: number }) => Promise<string>
+type Run = (line: string, setting?: CommandRunSetup & { readonly exit?: number }) => Promise<string>
 
 interface Bench extends SecuredSource {
   readonly version: SourceVersion
@@ -59,7 +59,7 @@ const runnerFor =
     return line.includes('--json') ? out : out + said
   }
 
-async function prepare(context: Context, version: SourceVersion): Promise<Bench> {
+async function prepare(context: SuiteContext, version: SourceVersion): Promise<Bench> {
   // The previous version's Kafka is no longer needed.
   await context.endSuite()
   const { bootstrap, logins } = await startSecuredSource(context, version)

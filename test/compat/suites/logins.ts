@@ -2,22 +2,22 @@
 // node must log it.
 
 import path from 'node:path'
-import { clientLogins, type LoginClientName, type LoginWay } from '../../../harness/docs/client-logins.ts'
-import { againTest, LOGIN_MS_MAX } from '../logins/again.ts'
+import { clientLogins, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
+import { reauthenticationTest, SASL_SESSION_MS_MAX } from '../logins/again.ts'
 import { commandConfigTests } from '../logins/command-config.ts'
 import { type LoginClient, openLoginClient } from '../logins/login-clients.ts'
 import { refusalTests, mechanismTest } from '../logins/refusals.ts'
 import { SecuredNode } from '../logins/secured-node.ts'
-import type { Context, Suite, Test } from '../suite.ts'
+import type { SuiteContext, Suite, Test } from '../suite.ts'
 
 const PATIENCE_MS = 20_000
 const names = Object.keys(clientLogins) as LoginClientName[]
 
 /** The shared fixture of the authentication tests. */
-export interface LoginBench {
+export interface LoginFixture {
   readonly node: SecuredNode
   readonly clients: ReadonlyMap<LoginClientName, LoginClient>
-  readonly context: Context
+  readonly context: SuiteContext
 }
 
 export const loginsSuite: Suite = {
@@ -37,14 +37,14 @@ export const loginsSuite: Suite = {
       ...names.map((name) => entering(bench, name)),
       ...commandConfigTests(bench),
       ...refusalTests(bench),
-      ...withOtherSettings(bench, [mechanismTest(bench), againTest(bench)]),
+      ...withOtherSettings(bench, [mechanismTest(bench), reauthenticationTest(bench)]),
     ]
   },
 }
 
-function entering({ node, clients }: LoginBench, name: LoginClientName): Test {
+function entering({ node, clients }: LoginFixture, name: LoginClientName): Test {
   const { client, ways } = clientLogins[name]
-  const enter = async (way: LoginWay): Promise<void> => {
+  const enter = async (way: ClientAuthMethod): Promise<void> => {
     const asked = { topic: name, group: `${name}-${way}`, value: way, patienceMs: PATIENCE_MS }
     try {
       await clients.get(name)?.enter({ access: node.accessOf(name, way), ...asked })
@@ -56,12 +56,12 @@ function entering({ node, clients }: LoginBench, name: LoginClientName): Test {
 }
 
 /** Restarts the node with different settings before these tests. Its users are kept. */
-function withOtherSettings({ node }: LoginBench, tests: readonly Test[]): Test[] {
+function withOtherSettings({ node }: LoginFixture, tests: readonly Test[]): Test[] {
   let started: Promise<void> | undefined
   const settings = [
     'sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER',
     `sasl.oauthbearer.jwks.endpoint.url=${node.tokens.keysUrl}`,
-    `connections.max.reauth.ms=${LOGIN_MS_MAX}`,
+    `connections.max.reauth.ms=${SASL_SESSION_MS_MAX}`,
   ]
   return tests.map((test) => ({
     ...test,

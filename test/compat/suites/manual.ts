@@ -7,8 +7,8 @@ import type { Program } from '../../../harness/program.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { commandLines } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
-import { orInstall, works, required } from '../../../harness/install/provide.ts'
-import type { Context, Suite } from '../suite.ts'
+import { aptInstallIfMissing, runsSuccessfully, throwIfMissing } from '../../../harness/install/provide.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 import { followTutorial } from './tutorial.ts'
 
 const root = path.resolve(import.meta.dirname, '../../..')
@@ -76,10 +76,12 @@ export const manualSuite: Suite = {
   needs: ['kcat'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
-    required(
-      await orInstall(
+    throwIfMissing(
+      await aptInstallIfMissing(
         async () =>
-          (await works('jq', ['-V'])) && (await works('openssl', ['version'])) && (await works('curl', ['-V'])),
+          (await runsSuccessfully('jq', ['-V'])) &&
+          (await runsSuccessfully('openssl', ['version'])) &&
+          (await runsSuccessfully('curl', ['-V'])),
         ['jq', 'openssl', 'curl'],
       ),
     )
@@ -106,12 +108,12 @@ function linesOf(page: string): string[] {
 
 /** Runs the manual's commands in a shell, as a reader would. */
 class Reader {
-  readonly #context: Context
+  readonly #context: SuiteContext
   readonly #port: number
   readonly #cwd: string
   #node: Program | undefined
 
-  constructor(context: Context, port: number) {
+  constructor(context: SuiteContext, port: number) {
     this.#context = context
     this.#port = port
     this.#cwd = path.join(context.directory, 'manual')

@@ -8,7 +8,7 @@ import { waitFor } from '../../../harness/wait.ts'
 import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { equal } from '../clients/host.ts'
 import { startMirrorMaker } from '../../../harness/kafka/mirror-maker.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const START_MS = 90_000
 const GROUP = 'shop'
@@ -27,7 +27,7 @@ export const mirrorSuite: Suite = {
   ],
 }
 
-async function mirror(context: Context): Promise<void> {
+async function mirror(context: SuiteContext): Promise<void> {
   const directory = path.join(context.directory, 'mirror')
   mkdirSync(directory, { recursive: true })
   const options = { directory: path.join(directory, 'kafka'), port: await context.freePorts(2) }
@@ -87,7 +87,7 @@ async function copyTopic(
 }
 
 /** Waits until the topic's configs, records and group offsets have been mirrored. */
-async function compare(context: Context, topic: string): Promise<void> {
+async function compare(context: SuiteContext, topic: string): Promise<void> {
   await context.withAdmin(async (admin) => {
     const described = async (): Promise<Record<string, string>> => {
       const type = kafkajs.ConfigResourceTypes.TOPIC

@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const CONTRACT = path.resolve(import.meta.dirname, '../objects/contract.ts')
 const MS_MAX = 120_000
@@ -16,7 +16,7 @@ export const objectsSuite: Suite = {
   ],
 }
 
-async function contract(context: Context): Promise<void> {
+async function contract(context: SuiteContext): Promise<void> {
   const directory = path.join(context.directory, 'objects')
   const port = await context.freePorts(2)
   const where = ['--directory', directory, '--port', String(port)]

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { codecs } from '../client.ts'
 import { expectedDigests, packageIndex } from '../packages.ts'
 import type { Input } from '../packages.ts'
-import type { ClientName, Context, Suite, Test } from '../suite.ts'
+import type { ClientName, SuiteContext, Suite, Test } from '../suite.ts'
 
 const partitions = 3
 
@@ -39,7 +39,13 @@ export const packagesSuite: Suite = {
   },
 }
 
-async function write(context: Context, writer: ClientName, topic: string, input: Input, turn: number): Promise<void> {
+async function write(
+  context: SuiteContext,
+  writer: ClientName,
+  topic: string,
+  input: Input,
+  turn: number,
+): Promise<void> {
   await context.createTopics({ topic, numPartitions: partitions })
   let acknowledged = 0
   for (let slice = 0; slice < codecs.length; slice++) {

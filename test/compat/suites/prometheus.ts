@@ -16,7 +16,7 @@ import { TransactionalProducer } from '../../../src/client/transactions/transact
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { check, equal } from '../clients/host.ts'
 import { Prometheus } from '../prometheus.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const ops = path.resolve(import.meta.dirname, '../../../ops')
 const ruleFile = path.join(ops, 'prometheus/alerts.yaml')
@@ -32,7 +32,7 @@ export const prometheusSuite: Suite = {
   needs: ['prometheus'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
-    const watched = await Watched.start(context)
+    const watched = await MonitoredCluster.start(context)
     context.afterSuite(() => watched.close())
     return [
       { name: 'promtool accepts the metrics of a node', run: () => metricsFormat(watched) },
@@ -46,7 +46,7 @@ export const prometheusSuite: Suite = {
 }
 
 /** The cluster, its load, and the Prometheus that scrapes it. */
-class Watched {
+class MonitoredCluster {
   readonly cluster: ClusterProcesses
   readonly prometheus: Prometheus
   readonly #producer: kafkajs.Producer
@@ -55,8 +55,8 @@ class Watched {
   #working: Promise<void> | undefined
   #closing = false
 
-  static async start(context: Context): Promise<Watched> {
-    const watched = new Watched(context, await context.freePorts(PORTS))
+  static async start(context: SuiteContext): Promise<MonitoredCluster> {
+    const watched = new MonitoredCluster(context, await context.freePorts(PORTS))
     try {
       await watched.#open()
     } catch (error) {
@@ -66,7 +66,7 @@ class Watched {
     return watched
   }
 
-  private constructor({ directory }: Context, portBase: number) {
+  private constructor({ directory }: SuiteContext, portBase: number) {
     const bucket = path.join(directory, 'bucket')
     mkdirSync(bucket, { recursive: true })
     this.cluster = new ClusterProcesses({
@@ -175,7 +175,7 @@ class Watched {
   }
 }
 
-async function metricsFormat({ cluster }: Watched): Promise<void> {
+async function metricsFormat({ cluster }: MonitoredCluster): Promise<void> {
   for (const id of cluster.ids) {
     const response = await fetch(`http://127.0.0.1:${cluster.httpPort(id)}/metrics`)
     const done = await run('promtool', ['check', 'metrics'], { input: await response.text() })
@@ -189,7 +189,7 @@ async function ruleTests(): Promise<void> {
   await runOk('promtool', ['test', 'rules', path.join(ops, 'prometheus/alerts.test.yaml')])
 }
 
-async function allScraped({ prometheus }: Watched): Promise<void> {
+async function allScraped({ prometheus }: MonitoredCluster): Promise<void> {
   const targets = await prometheus.targets()
   equal(
     targets.map(({ health }) => health),
@@ -203,7 +203,7 @@ interface Panel {
   readonly targets?: readonly { readonly expr: string }[]
 }
 
-async function dashboard({ prometheus }: Watched): Promise<void> {
+async function dashboard({ prometheus }: MonitoredCluster): Promise<void> {
   const file = readFileSync(path.join(ops, 'grafana/dashboard.json'), 'utf8')
   const { panels } = JSON.parse(file) as { readonly panels: readonly Panel[] }
   const queries = panels.flatMap(({ title, targets = [] }) =>
@@ -233,7 +233,7 @@ function filledIn(expr: string): string {
 /** Metrics that are absent, because the test cluster has no shards, TLS listener, backup or link. */
 const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds', 'chronik_shard_up']
 
-async function quietAlerts({ prometheus }: Watched): Promise<void> {
+async function quietAlerts({ prometheus }: MonitoredCluster): Promise<void> {
   const rules = await prometheus.alertRules()
   check(rules.length > 20, `only ${rules.length} rules`)
   for (const { name, query, health, lastError } of rules) {
@@ -250,7 +250,7 @@ async function quietAlerts({ prometheus }: Watched): Promise<void> {
   equal(firing, [], 'alerts that fire')
 }
 
-async function killed(watched: Watched): Promise<void> {
+async function killed(watched: MonitoredCluster): Promise<void> {
   const { cluster, prometheus } = watched
   await watched.quiet()
   await cluster.kill(3)

@@ -5,7 +5,7 @@ import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import { QUICKSTART_TOPIC, quickstarts, type Quickstart } from '../../../src/cli/start/quickstart.ts'
 import { check } from '../clients/host.ts'
 import { run, runOk } from '../../../src/chaos/processes/process.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const repository = path.resolve(import.meta.dirname, '../../..')
 
@@ -20,7 +20,7 @@ export const quickstartSuite: Suite = {
   },
 }
 
-async function paste(context: Context, lines: Quickstart): Promise<void> {
+async function paste(context: SuiteContext, lines: Quickstart): Promise<void> {
   // The system Python has Debian's Kafka client. This run's Node goes first in the PATH.
   const env = { PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin` }
   if (lines.reader === 'sh') {

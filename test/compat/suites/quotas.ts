@@ -4,8 +4,8 @@ import path from 'node:path'
 import { serverOf } from '../../../harness/kafka/kafka-server.ts'
 import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
-import { askAboutQuotas } from '../clients/quota-requests.ts'
-import type { Context, Suite } from '../suite.ts'
+import { checkQuotaRequests } from '../clients/quota-requests.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 /** Limits the burst to one second's worth, so that a short run shows the rate. */
 const SETTINGS = ['quota.window.num=2']
@@ -18,14 +18,14 @@ export const quotasSuite: Suite = {
     const server = await measuring(context)
     context.afterSuite(() => server.stop())
     return [
-      { name: 'what is refused', run: () => askAboutQuotas(server.bootstrap) },
+      { name: 'what is refused', run: () => checkQuotaRequests(server.bootstrap) },
       { name: 'ConfigCommand', run: () => configCommand(context, server.bootstrap) },
       { name: 'ProducerPerformance', run: () => heldProducer(context, server.bootstrap) },
     ]
   },
 }
 
-async function measuring(context: Context): Promise<Server> {
+async function measuring(context: SuiteContext): Promise<Server> {
   const { kind } = context.server
   const free = { directory: path.join(context.directory, 'quotas'), port: await context.freePorts(2) }
   const server = serverOf(kind, { ...free, settings: SETTINGS })
@@ -34,7 +34,7 @@ async function measuring(context: Context): Promise<Server> {
 }
 
 async function tool(
-  context: Context,
+  context: SuiteContext,
   name: string,
   args: string,
 ): Promise<{ readonly status: number; readonly out: string }> {
@@ -42,7 +42,7 @@ async function tool(
   return { status, out: `${out}${err}` }
 }
 
-async function configCommand(context: Context, bootstrap: string): Promise<void> {
+async function configCommand(context: SuiteContext, bootstrap: string): Promise<void> {
   const configs = async (args: string): Promise<string> => {
     const all = `--bootstrap-server ${bootstrap} ${args}`
     const { status, out } = await tool(context, 'org.apache.kafka.tools.ConfigCommand', all)
@@ -75,7 +75,7 @@ async function configCommand(context: Context, bootstrap: string): Promise<void>
   check(status !== 0 && out.includes('greater than 0'), out)
 }
 
-async function heldProducer(context: Context, bootstrap: string): Promise<void> {
+async function heldProducer(context: SuiteContext, bootstrap: string): Promise<void> {
   const topic = context.topic('quotas')
   const at = `--bootstrap-server ${bootstrap}`
   const seconds = async (): Promise<number> => {

@@ -3,11 +3,11 @@
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
-import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
+import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import type { JavaClient, ToolResult } from '../client.ts'
 import { check, Digest, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
-import { type Context, startClient, type Suite } from '../suite.ts'
+import { type SuiteContext, startClient, type Suite } from '../suite.ts'
 
 const TOOLS = {
   topics: 'org.apache.kafka.tools.TopicCommand',
@@ -23,7 +23,7 @@ export const reassignmentsSuite: Suite = {
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
     const directory = path.join(context.directory, 'reassignments')
-    const nodes = new ClusterProcesses({ directory, nodes: 4, portBase: await context.freePorts(PORTS) })
+    const nodes = new ClusterProcesses({ directory, nodes: 4, portBase: await context.freePorts(PORTS_PER_CLUSTER) })
     context.afterSuite(() => nodes.close())
     await nodes.open()
     const tools = new Tools(context, nodes)
@@ -46,7 +46,7 @@ class Tools {
   readonly #java: JavaClient
   readonly #file: string
 
-  constructor(context: Context, nodes: ClusterProcesses) {
+  constructor(context: SuiteContext, nodes: ClusterProcesses) {
     this.nodes = nodes
     this.kcat = new KcatClient(nodes.bootstrap())
     this.#java = context.java

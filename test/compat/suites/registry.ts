@@ -5,7 +5,7 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
 import { installConfluentTests, installPython } from '../registry/environment.ts'
 import { serializerTests } from '../registry/serializers.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const CONFLUENT_TESTS = 100
 
@@ -27,7 +27,7 @@ export const registrySuite: Suite = {
   },
 }
 
-async function runConfluentTests(context: Context, url: string): Promise<void> {
+async function runConfluentTests(context: SuiteContext, url: string): Promise<void> {
   const [python, cwd] = await Promise.all([installPython(), installConfluentTests()])
   const env = {
     BROKERS: context.server.bootstrap,

@@ -10,7 +10,7 @@ import { check } from '../clients/host.ts'
 import { configScripts } from '../responses/config-scripts.ts'
 import { consumerScripts } from '../responses/consumer-scripts.ts'
 import { Conversation, differences, type Script } from '../responses/conversation.ts'
-import { INTENDED } from '../responses/intended.ts'
+import { INTENDED_DIFFERENCES } from '../responses/intended.ts'
 import { shareScripts } from '../responses/share-scripts.ts'
 import { transactionScripts } from '../responses/transaction-scripts.ts'
 import type { Suite } from '../suite.ts'
@@ -95,7 +95,7 @@ async function converse(server: Server, name: string, script: Script, directory:
 }
 
 function judge(name: string, lines: readonly string[]): void {
-  const intended = INTENDED.filter(({ script }) => script.test(name))
+  const intended = INTENDED_DIFFERENCES.filter(({ script }) => script.test(name))
   const unexpected = lines.filter((one) => !intended.some(({ line }) => line.test(one)))
   check(unexpected.length === 0, unexpected.join('\n'))
 }

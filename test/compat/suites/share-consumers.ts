@@ -7,8 +7,14 @@ import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { check } from '../clients/host.ts'
-import { GROUP, TIMEOUT_MS, Trial } from '../groups/trial.ts'
-import { assertNone, readsAfterAcceptance, recordsWith, revivedRecords, unfinishedRecords } from '../groups/verdicts.ts'
+import { GROUP, TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
+import {
+  assertNone,
+  readsAfterAcceptance,
+  recordsWith,
+  redeliveryViolations,
+  unfinishedRecords,
+} from '../groups/verdicts.ts'
 import type { Library } from '../groups/workers.ts'
 import type { Suite } from '../suite.ts'
 
@@ -27,7 +33,7 @@ export const shareConsumersSuite: Suite = {
     if (context.server.kind !== 'chronik') return []
     const killsMs = 1000 * Number(process.env['COMPAT_SHARE_SECONDS'] ?? 40)
     check(killsMs >= NODE_KILL_MS, 'COMPAT_SHARE_SECONDS must be a number of at least 30')
-    const trial = await Trial.open(context, 'share-consumers', PARTITIONS)
+    const trial = await GroupFixture.open(context, 'share-consumers', PARTITIONS)
     return [
       { name: 'ten consumers of three libraries share three partitions', run: () => start(trial) },
       { name: 'consumers and nodes are killed', run: () => kill(trial, killsMs) },
@@ -41,7 +47,7 @@ function verdictOf(index: number): string {
   return index % 199 === 198 ? 'RELEASE' : 'ACCEPT'
 }
 
-async function start(trial: Trial): Promise<void> {
+async function start(trial: GroupFixture): Promise<void> {
   const configs = { 'errors.deadletterqueue.group.enable': 'true' }
   await createTopic(trial.cluster, { name: DEAD_LETTERS, partitions: 1, configs })
   await alterConfig(
@@ -58,7 +64,7 @@ async function start(trial: Trial): Promise<void> {
   await trial.untilAllReport('accepted')
 }
 
-async function kill(trial: Trial, forMs: number): Promise<void> {
+async function kill(trial: GroupFixture, forMs: number): Promise<void> {
   const startMs = Date.now()
   const every = async (intervalMs: number, act: (round: number) => Promise<void>) => {
     for (let round = 1; round * intervalMs <= forMs; round++) {
@@ -74,7 +80,7 @@ async function kill(trial: Trial, forMs: number): Promise<void> {
   await trial.untilAllReport('accepted')
 }
 
-async function judge(trial: Trial): Promise<void> {
+async function judge(trial: GroupFixture): Promise<void> {
   const { workers, produced } = trial
   await trial.stopProducing()
   await trial.until('a lag of 0', async () => {
@@ -85,7 +91,7 @@ async function judge(trial: Trial): Promise<void> {
   const deadLetters = await readDeadLetters(trial)
   assertNone([
     ...unfinishedRecords(produced.keys(), workers.events, deadLetters),
-    ...revivedRecords(workers.events, deadLetters),
+    ...redeliveryViolations(workers.events, deadLetters),
   ])
   const confirmed = recordsWith('accepted', workers.events).size
   console.log(
@@ -95,7 +101,7 @@ async function judge(trial: Trial): Promise<void> {
 }
 
 /** Returns the `recordKey` of each record that was dead-lettered. */
-async function readDeadLetters(trial: Trial): Promise<Set<string>> {
+async function readDeadLetters(trial: GroupFixture): Promise<Set<string>> {
   const partition = { topic: DEAD_LETTERS, partition: 0 }
   const consumer = new Consumer(trial.cluster)
   consumer.assign([{ ...partition, from: 'beginning' }])

@@ -2,7 +2,7 @@
 
 import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const mains = {
   configs: 'org.apache.kafka.tools.ConfigCommand',
@@ -21,7 +21,7 @@ export const shareToolsSuite: Suite = {
 }
 
 /** Returns both stdout and stderr, because some tools report errors with exit status 0. */
-async function tool(context: Context, name: keyof typeof mains, ...args: string[]): Promise<string> {
+async function tool(context: SuiteContext, name: keyof typeof mains, ...args: string[]): Promise<string> {
   const { out, err } = await context.java.tool(
     mains[name],
     ['--bootstrap-server', context.server.bootstrap, ...args],
@@ -30,7 +30,7 @@ async function tool(context: Context, name: keyof typeof mains, ...args: string[
   return `${out}${err}`
 }
 
-async function groupConfigs(context: Context): Promise<void> {
+async function groupConfigs(context: SuiteContext): Promise<void> {
   const group = context.topic('configured')
   const configs = (...args: string[]) => tool(context, 'configs', '--entity-type', 'groups', ...args)
   const named = ['--entity-name', group]
@@ -44,7 +44,7 @@ async function groupConfigs(context: Context): Promise<void> {
   check(refused.includes('must be in the range 2 to 10'), refused)
 }
 
-async function shareGroups(context: Context): Promise<void> {
+async function shareGroups(context: SuiteContext): Promise<void> {
   const [topic, group] = [context.topic('jobs'), context.topic('workers')]
   const admin = (...args: string[]) => tool(context, 'shareGroups', '--group', group, ...args)
   const consume = async (count: number): Promise<string[]> => {

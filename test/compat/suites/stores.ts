@@ -4,13 +4,13 @@ import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
 import { SERVER_KINDS, type ServerKind } from '../objects/server-commands.ts'
-import { BUCKET, StoreTrial, TRIAL_PORTS } from '../objects/store-trial.ts'
+import { BUCKET, ObjectStoreFixture, FIXTURE_PORT_COUNT } from '../objects/store-trial.ts'
 import type { Suite } from '../suite.ts'
-import { type SuiteNeed } from '../needs.ts'
+import { type SuiteDependency } from '../needs.ts'
 
 const CONTRACT = path.resolve(import.meta.dirname, '../objects/endpoint-contract.ts')
 const TEST_MS_MAX = 600_000
-const NEEDS: Readonly<Record<ServerKind, SuiteNeed>> = {
+const NEEDS: Readonly<Record<ServerKind, SuiteDependency>> = {
   versitygw: 's3-server',
   SeaweedFS: 'seaweedfs',
   rclone: 'rclone',
@@ -23,7 +23,7 @@ export const storeSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
     const directory = path.join(context.directory, kind)
-    const trial = new StoreTrial(kind, directory, await context.freePorts(TRIAL_PORTS))
+    const trial = new ObjectStoreFixture(kind, directory, await context.freePorts(FIXTURE_PORT_COUNT))
     context.afterSuite(() => trial.close())
     await trial.startServer()
     return [
@@ -35,7 +35,7 @@ export const storeSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
   },
 }))
 
-async function contract({ endpoint }: StoreTrial): Promise<void> {
+async function contract({ endpoint }: ObjectStoreFixture): Promise<void> {
   const where = ['--endpoint', endpoint, '--bucket', BUCKET]
   const done = await run(process.execPath, [CONTRACT, ...where], { timeoutMs: TEST_MS_MAX })
   const said = done.stdout.toString()

@@ -6,7 +6,7 @@ import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 import { dumpedOffsets } from '../segment-dump.ts'
-import type { ClientName, Context, Suite } from '../suite.ts'
+import type { ClientName, SuiteContext, Suite } from '../suite.ts'
 import { TieredTopic } from '../tiered-topic.ts'
 
 const READERS: readonly ClientName[] = ['java', 'kcat', 'confluent', 'kafkajs']
@@ -101,7 +101,7 @@ async function byTime(tiered: TieredTopic): Promise<void> {
   }
 }
 
-async function dump(context: Context, tiered: TieredTopic): Promise<void> {
+async function dump(context: SuiteContext, tiered: TieredTopic): Promise<void> {
   const directory = path.join(context.directory, 'dumped')
   for (const file of tiered.filesOf('.log')) {
     // The tool takes the base offset from the file name, and expects the indexes in the same directory.

@@ -9,7 +9,7 @@ import { check, equal } from '../clients/host.ts'
 import type { ToolResult } from '../client.ts'
 import { dumpedOffsets } from '../segment-dump.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 
 const mains = {
   topics: 'org.apache.kafka.tools.TopicCommand',
@@ -52,7 +52,7 @@ export const toolsSuite: Suite = {
 }
 
 async function tool(
-  context: Context,
+  context: SuiteContext,
   name: keyof typeof mains,
   args: readonly string[],
   input = '',
@@ -71,11 +71,11 @@ async function ownJvm(name: keyof typeof mains, args: readonly string[]): Promis
 }
 
 /** Returns `--bootstrap-server host:port`, which nearly all tools accept. */
-function at(context: Context): string[] {
+function at(context: SuiteContext): string[] {
   return ['--bootstrap-server', context.server.bootstrap]
 }
 
-async function topics(context: Context): Promise<void> {
+async function topics(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-topics')
   const on = [...at(context), '--topic', topic]
   await tool(context, 'topics', ['--create', ...on, '--partitions', '2', '--config', 'retention.ms=3600000'])
@@ -90,7 +90,7 @@ async function topics(context: Context): Promise<void> {
   check(!(await tool(context, 'topics', ['--list', ...at(context)])).out.split('\n').includes(topic), 'gone')
 }
 
-async function configs(context: Context): Promise<void> {
+async function configs(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-configs')
   await context.createTopics({ topic, numPartitions: 1 })
   const entity = [...at(context), '--entity-type', 'topics', '--entity-name', topic]
@@ -107,7 +107,7 @@ async function configs(context: Context): Promise<void> {
   check(!after.includes('segment.bytes=2097152'), after)
 }
 
-async function console2(context: Context): Promise<void> {
+async function console2(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-console')
   await context.createTopics({ topic, numPartitions: 1 })
   const keyed = ['--reader-property', 'parse.key=true', '--reader-property', 'key.separator=:']
@@ -119,7 +119,7 @@ async function console2(context: Context): Promise<void> {
   equal(out.trim().split('\n'), lines, 'lines')
 }
 
-async function performance(context: Context): Promise<void> {
+async function performance(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-perf')
   await context.createTopics({ topic, numPartitions: 3 })
   const load = ['--num-records', '50000', '--record-size', '200', '--throughput', '-1']
@@ -131,7 +131,7 @@ async function performance(context: Context): Promise<void> {
   check(Number(columns[4]) >= 50_000, read.out)
 }
 
-async function verifiable(context: Context): Promise<void> {
+async function verifiable(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-verifiable')
   await context.createTopics({ topic, numPartitions: 2 })
   const producing = ['--topic', topic, '--max-messages', '2000', '--throughput', '-1', '--acks', '-1', ...at(context)]
@@ -158,7 +158,7 @@ interface Consumed {
   readonly success?: boolean
 }
 
-async function offsets(context: Context): Promise<void> {
+async function offsets(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-offsets')
   await context.createTopics({ topic, numPartitions: 2 })
   await context.send(topic, 2, 0, 25)
@@ -171,7 +171,7 @@ async function offsets(context: Context): Promise<void> {
   equal(await get('1000'), `${topic}:0:0\n${topic}:1:0`, 'by time')
 }
 
-async function groups(context: Context): Promise<void> {
+async function groups(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-groups')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 10)
@@ -188,7 +188,7 @@ async function groups(context: Context): Promise<void> {
   check(/\s0\s+0\s+10\s+10\s/.test(again), again)
 }
 
-async function logDirs(context: Context): Promise<void> {
+async function logDirs(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-dirs')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 100)
@@ -201,7 +201,7 @@ async function logDirs(context: Context): Promise<void> {
   equal(sizes, [[`${topic}-0`, true]], json)
 }
 
-async function deleteRecords(context: Context): Promise<void> {
+async function deleteRecords(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-delete')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 10)
@@ -212,7 +212,7 @@ async function deleteRecords(context: Context): Promise<void> {
 }
 
 /** The console producer is idempotent by default. */
-async function producers(context: Context): Promise<void> {
+async function producers(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-producers')
   await context.createTopics({ topic, numPartitions: 1 })
   await tool(context, 'consoleProducer', [...at(context), '--topic', topic], 'a\nb\n')
@@ -225,12 +225,12 @@ async function producers(context: Context): Promise<void> {
   check(/^\d+\s+0\s+-1\s+1\s+\d{13}\s+None\s*$/m.test(out), out)
 }
 
-async function apiVersions(context: Context): Promise<void> {
+async function apiVersions(context: SuiteContext): Promise<void> {
   const { out } = await tool(context, 'apiVersions', at(context))
   check(/Produce\(0\): /.test(out) && /Fetch\(1\): 4 to \d+/.test(out), out)
 }
 
-async function features(context: Context): Promise<void> {
+async function features(context: SuiteContext): Promise<void> {
   const name = context.server.kind === 'kafka' ? 'metadata.version' : 'chronik.version'
   const describe = async () => (await tool(context, 'features', [...at(context), 'describe'])).out
   const described = await describe()
@@ -245,7 +245,7 @@ async function features(context: Context): Promise<void> {
 }
 
 /** Writes several segments with small and large batches, then checks every file with DumpLogSegments. */
-async function dump(context: Context): Promise<void> {
+async function dump(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-dump')
   const configEntries = [{ name: 'segment.bytes', value: '1048576' }]
   await context.createTopics({ topic, numPartitions: 1, configEntries })
@@ -261,7 +261,7 @@ async function dump(context: Context): Promise<void> {
   }
 }
 
-async function dumpFiles(context: Context, topic: string): Promise<void> {
+async function dumpFiles(context: SuiteContext, topic: string): Promise<void> {
   const directory = await waitFor('the segment files', 15_000, () => {
     const found = context.server.partitionDirectory(topic, 0)
     return found !== undefined && existsSync(found) ? found : undefined

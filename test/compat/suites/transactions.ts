@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { KILL_RUN_TIMEOUT_MS, type Pipeline, runUnderKills } from '../exactly-once/kill-run.ts'
-import type { Context, Suite } from '../suite.ts'
+import type { SuiteContext, Suite } from '../suite.ts'
 import { javaClients } from '../needs.ts'
 
 const source = (name: string): string => path.join(import.meta.dirname, '../exactly-once', name)
@@ -29,7 +29,7 @@ export const transactionsSuite: Suite = {
   },
 }
 
-function copier(context: Context): Pipeline {
+function copier(context: SuiteContext): Pipeline {
   const jvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx256m']
   const classPath = ['-cp', javaClients.path]
   return {
@@ -47,7 +47,7 @@ function copier(context: Context): Pipeline {
   }
 }
 
-function confluent(context: Context): Pipeline {
+function confluent(context: SuiteContext): Pipeline {
   const script = source('confluent-copy.py')
   return {
     ...SHAPE,
@@ -57,7 +57,7 @@ function confluent(context: Context): Pipeline {
   }
 }
 
-async function franzGo(context: Context): Promise<Pipeline> {
+async function franzGo(context: SuiteContext): Promise<Pipeline> {
   const program = await goProgram('franz-go-copy', source('franz-go')).build()
   return {
     ...SHAPE,
@@ -67,7 +67,7 @@ async function franzGo(context: Context): Promise<Pipeline> {
   }
 }
 
-function kafkajs(context: Context): Pipeline {
+function kafkajs(context: SuiteContext): Pipeline {
   return {
     ...SHAPE,
     name: 'kafkajs',

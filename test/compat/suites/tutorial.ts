@@ -6,13 +6,13 @@ import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { showsOutput, transcript } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
-import type { Context } from '../suite.ts'
+import type { SuiteContext } from '../suite.ts'
 
 const root = path.resolve(import.meta.dirname, '../../..')
 const PAGE = 'docs/getting-started/tutorial.md'
 const NEXT_STEP = '=== next step ==='
 
-export async function followTutorial(context: Context): Promise<void> {
+export async function followTutorial(context: SuiteContext): Promise<void> {
   const kafka = await context.freePorts(9)
   const [raft, http] = [kafka + 3, kafka + 6]
   const page = readFileSync(path.join(root, PAGE), 'utf8')

@@ -8,14 +8,14 @@ import { verifyBackup } from '../../../src/backup/verify.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
 import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
-import { placeKey } from '../../../src/client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../../../src/client/consumer/fetch-session.ts'
 import { encodeMetadataSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
-import { type AclBinding, PatternType, Permission, WILDCARD } from '../../../src/security/acl-binding.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
-import { Sealer } from '../../../src/security/sealed.ts'
-import { BackedUp, metadataSourceOf, valuesIn } from '../../../src/server/testing/backed-up.ts'
-import { copyOf } from '../../../src/server/testing/restored.ts'
+import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../../../src/security/acl-binding.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/rights.ts'
+import { SecretSealer } from '../../../src/security/sealed.ts'
+import { BackedUpCluster, metadataSourceOf, valuesInBackup } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
 
@@ -26,7 +26,7 @@ test('one run copies what existed when it began, and the next run copies what wa
   const config = { 'max.incremental.fetch.session.cache.slots': '0' }
   const cluster = await SimCluster.start({ config })
   await cluster.create('orders', { partitions: 3, replicas: 3 })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   for (const round of [1, 2]) {
     let isOver = false
     const producing = world.produce('orders', 3, () => isOver)
@@ -47,7 +47,7 @@ test('a partition whose log start moves faster than a fetch waits does not hold 
   const config = { 'log.retention.check.interval.ms': '200' }
   const cluster = await SimCluster.start({ nodes: 1, config })
   await cluster.create('orders', { configs: { 'retention.ms': '2000', 'segment.ms': '200' } })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   void world.produce('orders', 1, () => false)
   await cluster.pass(3_000)
   await cluster.settle(world.backup().once(), 10_000)
@@ -57,7 +57,7 @@ test('a partition whose log start moves faster than a fetch waits does not hold 
 test('records deleted while no backup ran are reported, and user credentials are sealed', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   const client = world.client()
   const produce = async (count: number): Promise<void> => {
     const wanted = world.acknowledged.length + count
@@ -67,7 +67,7 @@ test('records deleted while no backup ran are reported, and user credentials are
   await produce(5)
   const copied = world.acknowledged.at(-1)!.offset + 1
   await cluster.settle(setPassword(client, 'alice', 'a password'))
-  const sealer = new Sealer('a key')
+  const sealer = new SecretSealer('a key')
   await cluster.settle(world.backup({ sealer }).once(), 60_000)
   await produce(10)
   const last = world.acknowledged.at(-2)!
@@ -88,7 +88,7 @@ test('records deleted while no backup ran are reported, and user credentials are
 test('a second process on the same backup exits, and the first continues', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   let isOver = false
   const producing = world.produce('orders', 1, () => isOver)
   const runs = [world.backup()]
@@ -121,12 +121,12 @@ test('a second process on the same backup exits, and the first continues', async
 test('a cluster that was rebuilt empty can not start a new base under the same name', async () => {
   const old = await SimCluster.start({ nodes: 1 })
   await old.create('orders')
-  const lost = await BackedUp.of(old)
+  const lost = await BackedUpCluster.of(old)
   await old.settle(lost.backup().once(), 60_000)
-  const store = await copyOf(lost)
+  const store = await copyBackupStore(lost)
   const names = [...store.objects.keys()]
   const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   for (const how of ['once', 'continuously'] as const) {
     const run = world.backup({ store, isNewBase: true, keep: 1 })
     await assert.rejects(cluster.settle(run[how](), 60_000), /belongs to cluster/)
@@ -143,12 +143,12 @@ test('a topic that the backup may not read fails a single run, after the other t
     },
   })
   for (const name of ['orders', 'hidden']) await cluster.create(name)
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
   const { describe, read } = AclOperation
   const ruleOf = (operation: number, permission: number): AclBinding => ({
     principal: 'User:ANONYMOUS',
-    host: WILDCARD,
+    host: ACL_WILDCARD,
     permission,
     operation,
     resourceType: AclResource.topic,
@@ -163,9 +163,9 @@ test('a topic that the backup may not read fails a single run, after the other t
     await cluster.settle(world.produce('orders', 1, () => world.acknowledged.length >= wanted))
     const refused = world.backup().once().then(String, String)
     assert.match(await cluster.settle(refused, 60_000), /not authorized to read topic hidden/)
-    const values = await cluster.settle(valuesIn(world.store, (await cluster.settle(world.open()))!))
+    const values = await cluster.settle(valuesInBackup(world.store, (await cluster.settle(world.open()))!))
     const last = world.acknowledged.at(-1)!
-    assert.equal(values.get(placeKey(last))?.get(last.offset), last.value)
+    assert.equal(values.get(fetchPositionKey(last))?.get(last.offset), last.value)
   }
   const backup = world.backup()
   const running = backup.continuously()
@@ -182,16 +182,16 @@ test('a single run also fails if the backup may not list all groups', async () =
   }
   const cluster = await SimCluster.start({ nodes: 1, config })
   await cluster.create('orders')
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
   const hidden: AclBinding = {
     principal: 'User:ANONYMOUS',
-    host: WILDCARD,
+    host: ACL_WILDCARD,
     permission: Permission.deny,
     operation: AclOperation.describe,
     patternType: PatternType.literal,
     resourceType: AclResource.cluster,
-    resourceName: CLUSTER_NAME,
+    resourceName: CLUSTER_RESOURCE_NAME,
   }
   await cluster.settle(addAcls(world.client(), [hidden]))
   const refused = world.backup().once().then(String, String)
@@ -201,7 +201,7 @@ test('a single run also fails if the backup may not list all groups', async () =
 test('a new base takes over once complete; the old one is kept current until then, and is then deleted', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
   await cluster.create('orders')
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   let isOver = false
   const producing = world.produce('orders', 1, () => isOver)
   await cluster.settle(world.backup().once(), 60_000)
@@ -225,7 +225,7 @@ test('a new base takes over once complete; the old one is kept current until the
 })
 
 /** Faults that happen during the backup. Each leaves the cluster with a majority. */
-const EVENTS: Readonly<Record<string, (world: BackedUp) => Promise<void>>> = {
+const EVENTS: Readonly<Record<string, (world: BackedUpCluster) => Promise<void>>> = {
   'a node dies and comes back': async ({ cluster }) => {
     const id = cluster.up[cluster.simulation.chance.below(3)]!
     cluster.kill(id)
@@ -250,7 +250,7 @@ test('nothing is missing after node deaths, leader moves, topic churn, a store o
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = await SimCluster.start({ seed })
     const { chance } = cluster.simulation
-    const world = await BackedUp.of(cluster)
+    const world = await BackedUpCluster.of(cluster)
     let isOver = false
     const producing: Promise<void>[] = []
     const create = async (name: string): Promise<void> => {
@@ -303,7 +303,7 @@ test('nothing is missing after node deaths, leader moves, topic churn, a store o
 
 test('metadata of a later version ends the backup, which would miss new topics', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   const source = metadataSourceOf(cluster)
   const later = encodeMetadataSnapshot(applyRecord(EMPTY_METADATA, { type: 'level', level: 99 }))
   const read: typeof source.read = async (wanted) => {
@@ -318,7 +318,7 @@ test('metadata of a later version ends the backup, which would miss new topics',
 
 test('a run with a clock in the future does not hide or cut short the runs after it', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   const host = cluster.simulation.host('backup')
   host.skewMs = 86_400_000
   await cluster.settle(world.backup().once(), 60_000)
@@ -339,13 +339,13 @@ test('a single run fails when a partition stays unreadable', async () => {
   const tiered = new TieredWorld()
   const { sim } = await tiered.cluster('node', 1).begin(2)
   for (const key of tiered.objects) if (key.endsWith('.log')) tiered.s3.server.objects.delete(key)
-  const run = (await BackedUp.of(sim)).backup({ fetchTimeoutMs: 500 })
+  const run = (await BackedUpCluster.of(sim)).backup({ fetchTimeoutMs: 500 })
   await assert.rejects(sim.settle(run.once(), 20_000), /offset 0 of t-0.*tier check/)
 })
 
 test('single runs begin a new base when it is due, and forget a topic that the cluster reported as deleted', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   for (const topic of ['kept', 'deleted', 'unexplained']) {
     await cluster.create(topic)
     let sent = 0
@@ -372,7 +372,7 @@ test('single runs begin a new base when it is due, and forget a topic that the c
 
 test('a single run resumes the base that an interrupted one began, and deletes the old one', async () => {
   const cluster = await SimCluster.start({ nodes: 1 })
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
   const interrupted = world.backup({ isNewBase: true, keep: 1 })
   const running = interrupted.once()

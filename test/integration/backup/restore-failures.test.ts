@@ -5,16 +5,16 @@ import { test } from 'node:test'
 import { OpenBackup } from '../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
-import { allCommitted } from '../../../src/client/admin/all-offsets.ts'
+import { fetchAllGroupOffsets } from '../../../src/client/admin/all-offsets.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
-import { findMade } from '../../../src/restore/made-topics.ts'
+import { describeRestoreStates } from '../../../src/restore/made-topics.ts'
 import { RestoreIncomplete } from '../../../src/restore/restore-run.ts'
-import { PatternType, Permission, WILDCARD } from '../../../src/security/acl-binding.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
-import { copyOf, readLog, restoreOf } from '../../../src/server/testing/restored.ts'
+import { PatternType, Permission, ACL_WILDCARD } from '../../../src/security/acl-binding.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/rights.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore, readLog, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const TOPICS = ['a', 'b', 'c']
@@ -24,7 +24,7 @@ let made: Promise<MemoryStore> | undefined
 async function backupOfThree(): Promise<MemoryStore> {
   made ??= (async () => {
     const cluster = await SimCluster.start({ nodes: 1 })
-    const world = await BackedUp.of(cluster)
+    const world = await BackedUpCluster.of(cluster)
     for (const topic of TOPICS) {
       await cluster.create(topic)
       let sent = 0
@@ -36,7 +36,7 @@ async function backupOfThree(): Promise<MemoryStore> {
       await cluster.settle(commitOffsets(coordinator, group, offsets, NO_MEMBER, 5000))
     }
     await cluster.settle(world.backup().once(), 60_000)
-    return copyOf(world)
+    return copyBackupStore(world)
   })()
   const copy = new MemoryStore()
   for (const [name, bytes] of (await made).objects) copy.objects.set(name, Uint8Array.from(bytes))
@@ -44,12 +44,12 @@ async function backupOfThree(): Promise<MemoryStore> {
 }
 
 async function restore(cluster: SimCluster, store: MemoryStore) {
-  const run = await restoreOf(cluster, store, { memoryBytes: 1 })
+  const run = await newRestoreRun(cluster, store, { memoryBytes: 1 })
   return cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
 }
 
 async function stillRestoring(cluster: SimCluster, client: Cluster): Promise<string[]> {
-  const found = await cluster.settle(findMade(client, TOPICS))
+  const found = await cluster.settle(describeRestoreStates(client, TOPICS))
   return TOPICS.filter((name) => found.get(name)!.isRestoring)
 }
 
@@ -72,7 +72,7 @@ test('damaged records and a refused group fail only their topics, and another ru
   assert.match(error.message, /^topic a: .*\ntopic b: commit of group wordy.*METADATA_TOO_LARGE[^\n]*$/)
   assert.deepEqual([error.restored.topics, await stillRestoring(cluster, client)], [1, ['a', 'b']])
   assert.equal((await cluster.settle(readLog(client, 'a'))).end, 0)
-  const groups = await cluster.settle(allCommitted(client))
+  const groups = await cluster.settle(fetchAllGroupOffsets(client))
   assert.ok(groups.some(({ group, topics }) => group === 'plain' && topics.length === 1))
 
   await cluster.stop(1)
@@ -91,28 +91,28 @@ test('the plan foresees missing records, the limits of the cluster and a missing
   }
   const cluster = await SimCluster.start({ nodes: 1, seed: 2, config })
   const store = await backupOfThree()
-  const planOfAll = async () => cluster.settle((await restoreOf(cluster, store)).plan())
+  const planOfAll = async () => cluster.settle((await newRestoreRun(cluster, store)).plan())
   await assert.rejects(planOfAll(), /would have 3 topics, but chronik.topics.max is 2/)
 
-  const run = await restoreOf(cluster, store, { topics: ['a'] })
+  const run = await newRestoreRun(cluster, store, { topics: ['a'] })
   const plan = await cluster.settle(run.plan())
   assert.deepEqual(await run.expectedFailures(plan), [])
   const { object } = await firstPieceOfA(store)
   const backup = (await OpenBackup.open(store, { backup: 'test' }))!
   const lacking = await backupOfThree()
   lacking.objects.delete(object)
-  const doomed = await restoreOf(cluster, store, { topics: ['a'], backup, store: lacking })
+  const doomed = await newRestoreRun(cluster, store, { topics: ['a'], backup, store: lacking })
   const failures = (await doomed.expectedFailures(plan)).map(({ what, error }) => `${what}: ${error.message}`)
   assert.deepEqual(failures, [`topic a: ${object} is missing`])
 
   const rule = {
     principal: 'User:ANONYMOUS',
-    host: WILDCARD,
+    host: ACL_WILDCARD,
     permission: Permission.deny,
     operation: AclOperation.alter,
     patternType: PatternType.literal,
     resourceType: AclResource.cluster,
-    resourceName: CLUSTER_NAME,
+    resourceName: CLUSTER_RESOURCE_NAME,
   }
   await cluster.settle(addAcls(cluster.client(), [rule]))
   await assert.rejects(planOfAll(), /needs the Alter ACL on the cluster/)
@@ -123,7 +123,7 @@ test('a partition without a leader is named while the restore waits, and then fa
   const client = cluster.client()
   const leaderOf = client.leaderOf.bind(client)
   client.leaderOf = (topic, partition) => (topic === 'a' ? undefined : leaderOf(topic, partition))
-  const run = await restoreOf(cluster, await backupOfThree(), { cluster: client, memoryBytes: 1 })
+  const run = await newRestoreRun(cluster, await backupOfThree(), { cluster: client, memoryBytes: 1 })
   const running = run.run(await cluster.settle(run.plan())).catch((error: unknown) => error)
   await cluster.pass(5_000)
   assert.match(run.progress.delay ?? '', /restore a-0: LEADER_NOT_AVAILABLE/)

@@ -10,26 +10,26 @@ import { alterConfig, describeConfig } from '../../../src/client/admin/configs.t
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
-import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import {
-  initialized,
+  initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
   transact,
   valuesOf,
-  workOn,
+  consumeFromShareGroup,
 } from '../../../src/server/testing/transaction-script.ts'
 
 const ALONE = { nodes: 1, config: SMALL_INTERNAL_TOPICS }
 const OUT = { topic: 'out', partition: 0 }
 
 async function restore(cluster: SimCluster, ...args: RestoreArguments) {
-  const run = await restoreOf(cluster, ...args)
+  const run = await newRestoreRun(cluster, ...args)
   return cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
 }
 
-type RestoreArguments = Parameters<typeof restoreOf> extends [unknown, ...infer Rest] ? Rest : never
+type RestoreArguments = Parameters<typeof newRestoreRun> extends [unknown, ...infer Rest] ? Rest : never
 
 async function clusterAt(level: number): Promise<SimCluster> {
   const cluster = SimCluster.off({ ...ALONE, seed: 3 })
@@ -41,10 +41,10 @@ async function clusterAt(level: number): Promise<SimCluster> {
 test('a restore keeps decided transactions, aborts and lists open ones, and needs the feature level', async () => {
   const old = await SimCluster.start(ALONE)
   for (const topic of ['out', 'plain']) await old.create(topic)
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   const client = world.client()
-  const slow = await old.settle(initialized(client, 'slow'))
-  const quick = await old.settle(initialized(client, 'quick', { protocol: 1 }))
+  const slow = await old.settle(initTransactionalProducer(client, 'slow'))
+  const quick = await old.settle(initTransactionalProducer(client, 'quick', { protocol: 1 }))
   await old.settle(transact(quick, { topic: 'out', values: ['a'], end: 'commit' }))
   await old.settle(transact(quick, { topic: 'out', values: ['aborted'], end: 'abort' }))
   await old.pass(100)
@@ -56,7 +56,7 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   assert.equal((await old.settle(verifyBackup(world.store, early, {}))).openTransactions, 1)
   await old.settle(slow.commit())
   await old.settle(world.backup().once(), 60_000)
-  const store = await copyOf(world)
+  const store = await copyBackupStore(world)
 
   const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
   const reader = cluster.client()
@@ -70,7 +70,7 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   await cluster.pass(2000)
   assert.deepEqual(await cluster.settle(valuesOf(reader, 'out')), ['a', 'b'])
   assert.deepEqual(await offsetsOf(), [])
-  const again = await cluster.settle(initialized(reader, 'slow'))
+  const again = await cluster.settle(initTransactionalProducer(reader, 'slow'))
   await cluster.settle(transact(again, { topic: 'out', values: ['c'], end: 'commit' }))
   await cluster.pass(100)
   assert.deepEqual(await cluster.settle(valuesOf(reader, 'out')), ['a', 'b', 'c'])
@@ -103,28 +103,28 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
 test('consumer groups, share groups and group configs continue in the restored cluster', async () => {
   const old = await SimCluster.start(ALONE)
   await old.create('out')
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   const client = world.client()
-  const producer = await old.settle(initialized(client, 'p'))
+  const producer = await old.settle(initTransactionalProducer(client, 'p'))
   const write = (...values: string[]) => old.settle(transact(producer, { topic: 'out', values, end: 'commit' }))
   const workers = { groupId: 'workers', topics: ['out'] }
   const readers = { groupId: 'readers', topics: ['out'], protocol: 'consumer' } as const
   const resource = { type: 'group', name: 'workers' } as const
   await old.settle(alterConfig(client, resource, { 'share.auto.offset.reset': 'earliest' }))
   await write('a', 'b')
-  await old.settle(workOn(client, workers, 2), 30_000)
+  await old.settle(consumeFromShareGroup(client, workers, 2), 30_000)
   const member = new GroupConsumer(client, { ...readers, startAt: 'beginning' })
   for (let read = 0; read < 2;) read += (await old.settle(member.poll(100))).length
   await old.settle(member.commit())
   await old.settle(member.close())
   await write('c', 'd')
   await old.settle(world.backup().once(), 60_000)
-  const store = await copyOf(world)
+  const store = await copyBackupStore(world)
 
   const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
   const reader = cluster.client()
   // Workers that are already running neither shut the restore out nor start from the wrong offset.
-  const working = workOn(reader, workers, 2)
+  const working = consumeFromShareGroup(reader, workers, 2)
   await cluster.pass(1000)
   const { groups, groupConfigs, leftOut } = await restore(cluster, store, { getMs: 3000 })
   assert.deepEqual([groups, groupConfigs, leftOut], [2, 1, []])
@@ -150,7 +150,7 @@ test('offsets stay out of the backup while it lacks records that were acknowledg
   const old = await SimCluster.start({ config: SMALL_INTERNAL_TOPICS })
   await old.create('in', { replicas: 3 })
   await old.create('out', { assignments: [[3]] })
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   const coordinator = new Coordinator(world.client(), 'g')
   const commit = (offset: number) =>
     old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NO_MEMBER, 9000))

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { metadataFrom } from '../../../src/backup/cluster-state.ts'
+import { metadataFromSnapshotParts } from '../../../src/backup/cluster-state.ts'
 import { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
-import { defaultsFrom } from '../../../src/backup/topic-defaults.ts'
+import { topicDefaultsFromBroker } from '../../../src/backup/topic-defaults.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
@@ -23,26 +23,26 @@ import { buildBatch } from '../../../src/records/build.ts'
 import { setProducer } from '../../../src/records/rewrite.ts'
 import { EffectiveConfigs } from '../../../src/restore/effective-configs.ts'
 import { RestoreEnded } from '../../../src/restore/restore-run.ts'
-import { Sealer, WrongKey } from '../../../src/security/sealed.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
-import { copyOf, readLog, restoreOf } from '../../../src/server/testing/restored.ts'
+import { SecretSealer, WrongKey } from '../../../src/security/sealed.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore, readLog, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 test('the restored cluster has every batch at its offset, and then accepts new ones', async () => {
   const old = await SimCluster.start()
   await old.create('orders', { partitions: 3, replicas: 3, configs: { 'retention.ms': '-1' } })
   await old.create('empty', { partitions: 2, replicas: 3 })
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   const until = (count: number) => () => world.acknowledged.length >= count
   await old.settle(world.produce('orders', 3, until(200)), 60_000)
   const oldClient = world.client()
   const place = { topic: 'orders', partition: 1, offset: 20 }
   await old.settle(deleteRecordsBefore(oldClient, [place]))
   await old.settle(world.backup().once(), 60_000)
-  const store = await copyOf(world)
+  const store = await copyBackupStore(world)
 
   const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
-  const run = await restoreOf(cluster, store)
+  const run = await newRestoreRun(cluster, store)
   const plan = await cluster.settle(run.plan())
   assert.deepEqual(
     plan.missing.map(({ name }) => name),
@@ -87,7 +87,7 @@ const SEEDS = Number(process.env['RESTORE_SEEDS'] ?? 1)
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
 
-async function produceAll(world: BackedUp, topic: string, count: number): Promise<void> {
+async function produceAll(world: BackedUpCluster, topic: string, count: number): Promise<void> {
   const client = world.client()
   const random = world.cluster.simulation.chance
   for (const codec of CODECS) {
@@ -142,7 +142,7 @@ test('an interrupted restore resumes despite node faults, and no later batch is 
     const old = await SimCluster.start({ seed, config: { 'log.cleaner.backoff.ms': '500' } })
     await old.create('orders', { partitions: 2, replicas: 3, configs: { 'segment.bytes': '8192' } })
     await old.create('table', { partitions: 2, replicas: 3, configs: COMPACTED })
-    const world = await BackedUp.of(old)
+    const world = await BackedUpCluster.of(old)
     await old.settle(produceAll(world, 'table', 60), 120_000)
     // Compaction has nothing left to do.
     await old.pass(60_000)
@@ -154,14 +154,14 @@ test('an interrupted restore resumes despite node faults, and no later batch is 
     const last = await sendBatch(old, 'orders', 3)
     assert.equal(last.errorCode, 0)
     await old.settle(world.backup().once(), 60_000)
-    const store = await copyOf(world)
+    const store = await copyBackupStore(world)
 
     const cluster = await SimCluster.start({ seed: seed + 1_000 })
     const { chance } = cluster.simulation
     const names = Object.keys(EVENTS)
     let rounds = 0
     for (let isDone = false; !isDone; rounds++) {
-      const run = await restoreOf(cluster, store, { memoryBytes: 10_000, getMs: 1_000 })
+      const run = await newRestoreRun(cluster, store, { memoryBytes: 10_000, getMs: 1_000 })
       const running = (async () => run.run(await run.plan()))().then(
         () => void (isDone = true),
         (error: unknown) => assert.ok(error instanceof RestoreEnded, `seed ${seed}: ${String(error)}`),
@@ -230,7 +230,7 @@ class GatedStore extends MemoryStore {
 test("early group members resume at the group's offsets, and producers wait until the restore is complete", async () => {
   const old = await SimCluster.start({ nodes: 1 })
   await old.create('orders')
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   await old.settle(world.produce('orders', 1, () => world.acknowledged.length >= 30))
   const group = { groupId: 'billing', topics: ['orders'] }
   const oldClient = world.client()
@@ -241,10 +241,10 @@ test("early group members resume at the group's offsets, and producers wait unti
   await old.settle(commitOffsets(new Coordinator(oldClient, 'ahead'), 'ahead', ahead, NO_MEMBER, 9_000))
   await old.settle(world.backup().once(), 60_000)
   const store = new GatedStore()
-  for (const [name, content] of (await copyOf(world)).objects) store.objects.set(name, content)
+  for (const [name, content] of (await copyBackupStore(world)).objects) store.objects.set(name, content)
 
   const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
-  const run = await restoreOf(cluster, store)
+  const run = await newRestoreRun(cluster, store)
   const plan = await cluster.settle(run.plan())
   store.shut()
   const running = run.run(plan)
@@ -285,14 +285,14 @@ test('one topic is restored to a point in time, and the rest of the cluster with
   const old = await SimCluster.start({ nodes: 1, config: CONTROLLED })
   await old.create('orders')
   await old.create('other')
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   const client = world.client()
   await old.settle(setPassword(client, 'alice', 'a password'))
   await old.settle(addAcls(client, [RULE]))
   await old.settle(alterQuotas(client, { user: 'alice' }, { producer_byte_rate: 1e6 }))
   const everyNode = { type: 'broker', name: '' } as const
   await old.settle(alterConfig(client, everyNode, { 'log.retention.ms': '1234567' }))
-  const sealer = new Sealer('a key')
+  const sealer = new SecretSealer('a key')
   const moments: { readonly atMs: number; readonly end: number }[] = []
   for (const count of [10, 25]) {
     await old.settle(world.produce('orders', 1, () => world.acknowledged.length >= count))
@@ -300,30 +300,30 @@ test('one topic is restored to a point in time, and the rest of the cluster with
     moments.push({ atMs: world.nowMs, end: world.acknowledged.at(-1)!.offset + 1 })
     await old.pass(5_000)
   }
-  const store = await copyOf(world)
+  const store = await copyBackupStore(world)
   for (const { atMs, end } of moments) {
     const cluster = await SimCluster.start({ nodes: 1, seed: end })
-    const part = await restoreOf(cluster, store, { atMs, topics: ['orders'] })
+    const part = await newRestoreRun(cluster, store, { atMs, topics: ['orders'] })
     await cluster.settle((async () => part.run(await part.plan()))(), 60_000)
     const filled = cluster.client()
     assert.equal((await cluster.settle(readLog(filled, 'orders'))).end, end)
     assert.deepEqual(await cluster.settle(listUsers(filled)), [])
-    const all = await restoreOf(cluster, store, { sealer })
+    const all = await newRestoreRun(cluster, store, { sealer })
     const { missing, skipped } = await cluster.settle(all.plan())
     assert.deepEqual([missing, skipped].map(namesOf), [['other'], ['orders']])
-    const named = await restoreOf(cluster, store, { topics: ['orders', 'other'] })
+    const named = await newRestoreRun(cluster, store, { topics: ['orders', 'other'] })
     await assert.rejects(cluster.settle(named.plan()), /topic orders already exists/)
-    const stranger = await restoreOf(cluster, store, { sealer: new Sealer('another key') })
+    const stranger = await newRestoreRun(cluster, store, { sealer: new SecretSealer('another key') })
     await assert.rejects(cluster.settle(stranger.plan()), WrongKey)
-    const unknown = await restoreOf(cluster, store, { topics: ['odrers'] })
+    const unknown = await newRestoreRun(cluster, store, { topics: ['odrers'] })
     await assert.rejects(cluster.settle(unknown.plan()), /the backup has no topic odrers/)
   }
   const cluster = await SimCluster.start({ nodes: 1, seed: 3, config: CONTROLLED })
-  const run = await restoreOf(cluster, store, { sealer })
+  const run = await newRestoreRun(cluster, store, { sealer })
   const metadataOf = (one: SimCluster) => {
     const copied = one.node(1).admin.metadataCopy({ secrets: true })
     assert.ok(copied.ok)
-    return metadataFrom([copied.value.open(), copied.value.secret!()])
+    return metadataFromSnapshotParts([copied.value.open(), copied.value.secret!()])
   }
   const running = (async () => run.run(await run.plan()))()
   // A client that is still running finds its topics and ACLs as soon as it can authenticate.
@@ -348,18 +348,18 @@ test('restored topics keep their effective retention and get replicas, and exist
   await old.create('short', { configs: { 'retention.ms': '1000' } })
   await old.create('taken')
   await old.create('late')
-  const world = await BackedUp.of(old)
+  const world = await BackedUpCluster.of(old)
   const everyNode = { type: 'broker', name: '' } as const
   await old.settle(alterConfig(world.client(), everyNode, { 'log.retention.bytes': '99999' }))
   await old.settle(world.produce('ledger', 1, () => world.acknowledged.length >= 5))
   await old.settle(world.produce('short', 1, () => world.acknowledged.length >= 10))
   await old.settle(world.backup().once(), 60_000)
-  const store = await copyOf(world)
+  const store = await copyBackupStore(world)
 
   const cluster = await SimCluster.start({ seed: 2, config: { 'log.cleanup.policy': 'compact' } })
   await cluster.create('taken')
   await cluster.pass(20_000)
-  const run = await restoreOf(cluster, store)
+  const run = await newRestoreRun(cluster, store)
   const plan = await cluster.settle(run.plan())
   assert.deepEqual(namesOf(plan.skipped), ['taken'])
   assert.deepEqual(
@@ -384,7 +384,7 @@ test('restored topics keep their effective retention and get replicas, and exist
 })
 
 test('a backup of version 0.2.0 has no broker defaults, so its topics expire nothing that they did not ask for', () => {
-  const target = defaultsFrom(new Map([['log.retention.bytes', '5']]), true)
+  const target = topicDefaultsFromBroker(new Map([['log.retention.bytes', '5']]), true)
   const effective = new EffectiveConfigs(undefined, EMPTY_METADATA, [target])
   const plain = { configs: {} }
   assert.deepEqual(effective.pinned(plain), { 'retention.ms': '-1', 'retention.bytes': '-1' })

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { allCommitted } from '../../../src/client/admin/all-offsets.ts'
+import { fetchAllGroupOffsets } from '../../../src/client/admin/all-offsets.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
-import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const GROUPS = 120
@@ -14,7 +14,7 @@ const GROUPS = 120
 test('offsets are backed up however long that takes, and restored without a round trip for each group', async () => {
   const source = await SimCluster.start({ nodes: 1 })
   await source.create('orders')
-  const world = await BackedUp.of(source)
+  const world = await BackedUpCluster.of(source)
   const client = source.client()
   const offsets = [{ topic: 'orders', partition: 0, offset: 0, metadata: 'x'.repeat(4000) }]
   const commits = Array.from({ length: GROUPS }, (_, i) =>
@@ -25,9 +25,9 @@ test('offsets are backed up however long that takes, and restored without a roun
   await source.settle(world.backup().once(), 60_000)
 
   const target = await SimCluster.start({ nodes: 1, seed: 2 })
-  const run = await restoreOf(target, await copyOf(world))
+  const run = await newRestoreRun(target, await copyBackupStore(world))
   target.simulation.network.setLink('node-1', 'restore', { latencyMs: 250 })
   const plan = await target.settle(run.plan(), 60_000)
   assert.equal((await target.settle(run.run(plan), GROUPS * 250)).groups, GROUPS)
-  assert.equal((await target.settle(allCommitted(target.client()))).length, GROUPS)
+  assert.equal((await target.settle(fetchAllGroupOffsets(target.client()))).length, GROUPS)
 })

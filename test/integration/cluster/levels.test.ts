@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { LevelRange } from '../../../src/base/format-level.ts'
+import type { FeatureLevelRange } from '../../../src/base/format-level.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { updateFeatures } from '../../../src/protocol/messages/update-features.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
-const OLD: LevelRange = { min: 1, max: 1 }
-const NOW: LevelRange = { min: 1, max: 2 }
-const NEXT: LevelRange = { min: 2, max: 3 }
+const OLD: FeatureLevelRange = { min: 1, max: 1 }
+const NOW: FeatureLevelRange = { min: 1, max: 2 }
+const NEXT: FeatureLevelRange = { min: 2, max: 3 }
 
-function clusterOf(levels: readonly LevelRange[], config: Record<string, string> = {}): SimCluster {
+function clusterOf(levels: readonly FeatureLevelRange[], config: Record<string, string> = {}): SimCluster {
   const cluster = SimCluster.off({ nodes: levels.length, config })
   for (const [i, range] of levels.entries()) cluster.levels.set(i + 1, range)
   return cluster
@@ -21,12 +21,12 @@ const levelOn = (cluster: SimCluster, id: number): number | undefined => cluster
 
 const levelsOf = (cluster: SimCluster): (number | undefined)[] => cluster.up.map((id) => levelOn(cluster, id))
 
-async function refusalOf(cluster: SimCluster, id: number, levels: LevelRange): Promise<string> {
+async function refusalOf(cluster: SimCluster, id: number, levels: FeatureLevelRange): Promise<string> {
   cluster.levels.set(id, levels)
   return cluster.refusal(id)
 }
 
-async function replace(cluster: SimCluster, id: number, levels: LevelRange): Promise<void> {
+async function replace(cluster: SimCluster, id: number, levels: FeatureLevelRange): Promise<void> {
   await cluster.stop(id)
   cluster.levels.set(id, levels)
   await cluster.boot(id)

@@ -6,13 +6,13 @@ import { Coordinator } from '../../../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { OFFSETS_TOPIC } from '../../../src/controller/metadata/metadata-image.ts'
-import { Moves } from '../../../src/server/testing/moves.ts'
+import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 test('the progress of a move follows the bytes, however much the records differ in size', async () => {
   const config = { 'chronik.reassignment.max.bytes.per.second': '200000' }
   const sim = SimCluster.off({ config })
-  const moves = new Moves(sim)
+  const moves = new SimReassignments(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1]] })
   const producer = new Producer(sim.client(), { lingerMs: 0 })
@@ -41,7 +41,7 @@ test('the progress of a move follows the bytes, however much the records differ 
 
 test('after an undone removal, internal topics grow back onto the dead node only when it returns', async () => {
   const sim = SimCluster.off({ config: { 'offsets.topic.num.partitions': '1' } })
-  const moves = new Moves(sim)
+  const moves = new SimReassignments(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1, 2]] })
   const offsets = [{ topic: 't', partition: 0, offset: 0 }]

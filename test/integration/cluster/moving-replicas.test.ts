@@ -8,11 +8,11 @@ import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/co
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../../../src/controller/metadata/metadata-image.ts'
 import { acceptAll, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
-import { Moves } from '../../../src/server/testing/moves.ts'
+import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
 import {
-  initialized,
+  initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
   transact,
   valuesOf,
@@ -20,7 +20,7 @@ import {
 
 async function started(nodes: number) {
   const sim = SimCluster.off({ nodes, config: SMALL_INTERNAL_TOPICS })
-  const moves = new Moves(sim)
+  const moves = new SimReassignments(sim)
   await sim.boot(...sim.ids)
   const client = sim.client()
   const producer = new Producer(client, { lingerMs: 0 })
@@ -97,7 +97,7 @@ test('a throttled learner is outside the ISR, a cancellation deletes it, and a m
 
 test('a joined node learns the metadata, and takes over a coordinator partition', async () => {
   const sim = SimCluster.off({ config: SMALL_INTERNAL_TOPICS })
-  const moves = new Moves(sim, [1, 2, 3, 4])
+  const moves = new SimReassignments(sim, [1, 2, 3, 4])
   await sim.boot(1, 2, 3)
   await sim.create('t')
   const coordinator = new Coordinator(sim.client(), 'g', 'main')
@@ -116,13 +116,13 @@ test('a joined node learns the metadata, and takes over a coordinator partition'
 test('a new replica of a tiered topic copies only what the bucket lacks, and hides aborted records', async () => {
   const cluster = new TieredWorld().cluster('node', 2)
   const { sim } = cluster
-  const moves = new Moves(sim)
+  const moves = new SimReassignments(sim)
   for (const id of sim.ids) sim.configs.set(id, SMALL_INTERNAL_TOPICS)
   await cluster.boot()
   const configs = { 'remote.storage.enable': 'true', 'segment.bytes': '4096', 'retention.ms': '-1' }
   await sim.create('t', { assignments: [[1]], configs })
   const client = sim.client()
-  const producer = await sim.settle(initialized(client, 'p'))
+  const producer = await sim.settle(initTransactionalProducer(client, 'p'))
   const write = (values: string[], end: 'commit' | 'abort' | 'open') =>
     sim.settle(transact(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
   await write(['a', 'b'], 'commit')

@@ -6,7 +6,7 @@ import { METADATA_TOPIC } from '../../../src/controller/metadata/metadata-image.
 import { APIS } from '../../../src/protocol/apis.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../src/protocol/schema.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 test('a reassignment is listed, cancelled and completed through any node, and a backup follows it', async () => {
@@ -32,7 +32,7 @@ test('a reassignment is listed, cancelled and completed through any node, and a 
     [[1, 2, 3], [4]],
   )
 
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   const backup = world.backup()
   const following = backup.continuously()
   let isOver = false

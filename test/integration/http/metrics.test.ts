@@ -7,7 +7,7 @@ import { SIM_S3_CONFIGS } from '../../../src/objects/testing/sim-s3.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
 import { ZERO_UUID } from '../../../src/protocol/schema.ts'
-import { textFormat } from '../../../src/base/metrics/text-format.ts'
+import { renderPrometheusText } from '../../../src/base/metrics/text-format.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 /** Labels with bounded cardinality: their values are entities of the cluster, or come from a fixed table. */
@@ -39,7 +39,7 @@ const BOUNDED_LABELS: ReadonlySet<string> = new Set([
 async function scrape(cluster: SimCluster, id: number): Promise<string> {
   const { metrics } = cluster.node(id)
   await cluster.settle(metrics.refresh())
-  return [...textFormat(metrics, 1_000)].join('')
+  return [...renderPrometheusText(metrics, 1_000)].join('')
 }
 
 test('names, units, help and labels follow the conventions', async () => {

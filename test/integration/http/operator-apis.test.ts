@@ -9,7 +9,7 @@ import { describeCluster } from '../../../src/protocol/messages/describe-cluster
 import { describeQuorum } from '../../../src/protocol/messages/describe-quorum.ts'
 import { electLeaders } from '../../../src/protocol/messages/elect-leaders.ts'
 import { listPartitionReassignments } from '../../../src/protocol/messages/list-partition-reassignments.ts'
-import { NOT_REQUESTED } from '../../../src/security/authorized-operations.ts'
+import { AUTHORIZED_OPERATIONS_OMITTED } from '../../../src/security/authorized-operations.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 test('operators can list the metadata voters and elect preferred leaders', async () => {
@@ -131,7 +131,7 @@ test('a node reports its disk size and free space, and the authorized operations
   }
   const readDeleteDescribeAndConfigs = 0b1101_0100_1000
   assert.equal(await operations(true), readDeleteDescribeAndConfigs)
-  assert.equal(await operations(false), NOT_REQUESTED)
+  assert.equal(await operations(false), AUTHORIZED_OPERATIONS_OMITTED)
   // There is no such group, which is an error since version 6.
-  assert.equal(await operations(true, 6), NOT_REQUESTED)
+  assert.equal(await operations(true, 6), AUTHORIZED_OPERATIONS_OMITTED)
 })

@@ -10,7 +10,7 @@ import { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { type AclBinding, ALL_OPERATIONS, PatternType, Permission } from '../../../src/security/acl-binding.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/rights.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { readAcls, syncAcls } from '../../../src/link/metadata/acls.ts'
 import { syncQuotas } from '../../../src/link/metadata/quotas.ts'
@@ -165,7 +165,7 @@ test('ledger records of version 1 keep their meaning, and writing them needs Alt
   await syncQuotas(scope, ROUND)
   assert.doesNotMatch(JSON.stringify([await aclsHere(), await quotasHere()]), /stored/)
   await addAcls(scope.destination, [
-    acl(CLUSTER_NAME, { resourceType: AclResource.cluster, operation: ALL_OPERATIONS }),
+    acl(CLUSTER_RESOURCE_NAME, { resourceType: AclResource.cluster, operation: ALL_OPERATIONS }),
   ])
   await assert.rejects(writeLedger('1 acl source any'), /TOPIC_AUTHORIZATION_FAILED/)
 })

@@ -8,7 +8,7 @@ import { deleteRecordsBefore, growTopic } from '../../../src/client/admin/topics
 import { PromotionRefused } from '../../../src/link/link-types.ts'
 import { promote } from '../../../src/link/promotion.ts'
 import { commitAt, committedAt, dumpLog, LinkedClusters, writeBatch } from '../../../src/server/testing/linked.ts'
-import { initialized, transact } from '../../../src/server/testing/transaction-script.ts'
+import { initTransactionalProducer, transact } from '../../../src/server/testing/transaction-script.ts'
 
 const A = { topic: 'a', partition: 0 }
 
@@ -25,7 +25,7 @@ test('a link copies a topic, keeps it read-only, and promotes it once the source
   await settle(writeBatch(from, A, ['trimmed']))
   await settle(writeBatch(from, A, ['trimmed', 'kept'], { producer, codec: 'gzip' }))
   await settle(deleteRecordsBefore(from, [{ ...A, offset: 2 }]))
-  const writer = await settle(initialized(from, 'writer'))
+  const writer = await settle(initTransactionalProducer(from, 'writer'))
   for (const end of ['abort', 'commit', 'open'] as const)
     await settle(transact(writer, { topic: 'a', values: [end], end }))
   await settle(commitAt(from, 'group', A, 3))

@@ -10,11 +10,15 @@ import * as header from '../../../src/records/batch-header.ts'
 import { FILLER_OFFSETS_MAX } from '../../../src/records/filler.ts'
 import { buildMarker } from '../../../src/records/markers.ts'
 import { recordsOf } from '../../../src/records/read.ts'
-import { CHOICES, foreignBatch, oddBatch } from '../../../src/records/testing/boundary-values.ts'
-import { HandLink } from '../../../src/server/testing/hand-link.ts'
+import {
+  BOUNDARY_BATCH_CHOICES,
+  foreignBatch,
+  boundaryValueBatch,
+} from '../../../src/records/testing/boundary-values.ts'
+import { ManualLink } from '../../../src/server/testing/hand-link.ts'
 import { dumpLog, writeBatch } from '../../../src/server/testing/linked.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { SMALL_INTERNAL_TOPICS, workOn } from '../../../src/server/testing/transaction-script.ts'
+import { SMALL_INTERNAL_TOPICS, consumeFromShareGroup } from '../../../src/server/testing/transaction-script.ts'
 
 const A = { topic: 'a', partition: 0 }
 const COMPACTED = {
@@ -26,7 +30,7 @@ const COMPACTED = {
 const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 30
 
 const steps = fc.record({
-  given: fc.array(fc.noBias(fc.nat()), CHOICES).map(oddBatch),
+  given: fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICES).map(boundaryValueBatch),
   gap: fc.noBias(fc.constantFrom(0, 0, 0, 1, 2 ** 31 - 1, 2 ** 31, 2 ** 33)),
   end: fc.noBias(fc.constantFrom('none', 'none', 'commit', 'abort')),
   producerId: fc.constantFrom(0, 2 ** 32, 2 ** 52, Number.MAX_SAFE_INTEGER),
@@ -42,7 +46,7 @@ async function start(nodes: number, seed = 1) {
     log: (line) => void (line.includes(' ERROR ') && errors.push(line)),
   })
   const client = cluster.client()
-  const link = await cluster.settle(HandLink.create(client, A.topic, nodes, COMPACTED))
+  const link = await cluster.settle(ManualLink.create(client, A.topic, nodes, COMPACTED))
   return { cluster, client, link, errors }
 }
 
@@ -140,6 +144,6 @@ test('a share group reads across gaps of more than 2^31 offsets', async () => {
   const group = { groupId: 'workers', topics: [A.topic] }
   const earliest = { 'share.auto.offset.reset': 'earliest' }
   await cluster.settle(alterConfig(client, { type: 'group', name: group.groupId }, earliest))
-  assert.equal((await cluster.settle(workOn(client, group, 4), 30_000)).length, 4)
+  assert.equal((await cluster.settle(consumeFromShareGroup(client, group, 4), 30_000)).length, 4)
   assert.deepEqual(errors, [])
 })

@@ -14,9 +14,9 @@ import { frameWithSchemaId } from '../../../src/schemas/records/framing.ts'
 import { PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { ANONYMOUS } from '../../../src/security/principal.ts'
 import { AclOperation, AclResource } from '../../../src/security/rights.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { avroRecord, RegistryClient } from '../../../src/server/testing/registry-client.ts'
-import { copyOf, readLog, restoreOf } from '../../../src/server/testing/restored.ts'
+import { copyBackupStore, readLog, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
 
 async function oneNode(options: SimClusterOptions = {}) {
@@ -172,12 +172,12 @@ test('an id is not assigned twice after deletion, compaction, import or restore'
   assert.equal((await api.ok('POST /subjects/j/versions', other))['guid'], guid)
   assert.equal(await api.register('next', avroRecord('Next', 'x')), 51)
 
-  const world = await BackedUp.of(cluster)
+  const world = await BackedUpCluster.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
-  const copy = await copyOf(world)
+  const copy = await copyBackupStore(world)
   const afterBackup = await api.register('late', avroRecord('Late', 'x'))
   const restored = await oneNode({ seed: 2 })
-  const run = await restoreOf(restored.cluster, copy)
+  const run = await newRestoreRun(restored.cluster, copy)
   await restored.cluster.settle(run.run(await restored.cluster.settle(run.plan())), 60_000)
   assert.deepEqual(await restored.api.ok('GET /subjects'), ['i', 'j', 'kept', 'next', 'third'])
   assert.deepEqual(await restored.api.ok('GET /config'), { compatibilityLevel: 'FULL' })

@@ -7,7 +7,7 @@ import type { Operation } from '../../../src/admin/api/operation.ts'
 import { type OperationName, operations } from '../../../src/admin/api/operations.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import type { Requester, Authorizer } from '../../../src/security/authorizer.ts'
-import { type AclOperation, AclResource, type NeedsOfEach } from '../../../src/security/rights.ts'
+import { type AclOperation, AclResource, type PerResourcePermissions } from '../../../src/security/rights.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
 /** Allows nodes everything, and other principals what the test specifies. */
@@ -98,10 +98,10 @@ test('lists and details show only what the caller may describe, and other checks
     assert.ok(needs !== 'nothing' && 'each' in needs)
     authorizer.asked.clear()
     await call()
-    const each: NeedsOfEach = needs.each ?? {}
+    const each: PerResourcePermissions = needs.each ?? {}
     for (const [resource, wanted] of Object.entries(each)) {
       for (const operation of wanted) {
-        const right = `${AclResource[resource as keyof NeedsOfEach]}:${operation}`
+        const right = `${AclResource[resource as keyof PerResourcePermissions]}:${operation}`
         assert.ok(authorizer.asked.has(right), `${name} does not ask for ${right}`)
       }
     }

@@ -13,7 +13,7 @@ import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { saslAuthenticate } from '../../../src/protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../../src/protocol/messages/sasl-handshake.ts'
-import { plainToken } from '../../../src/security/sasl/plain.ts'
+import { encodeSaslPlainMessage } from '../../../src/security/sasl/plain.ts'
 import { saltPassword } from '../../../src/security/sasl/scram-credential.ts'
 import { LOGIN_PORT, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -102,7 +102,7 @@ class Clients {
     const { password } = this
     await this.on(node, LOGIN_PORT, async (client) => {
       await client.send(saslHandshake, 1, { mechanism: 'PLAIN' })
-      const authBytes = plainToken({ user: 'alice', password: String(password) })
+      const authBytes = encodeSaslPlainMessage({ user: 'alice', password: String(password) })
       const { errorCode } = await client.send(saslAuthenticate, 2, { authBytes })
       if (errorCode !== ErrorCode.NONE) return
       const sinceMs = this.cluster.simulation.nowMs

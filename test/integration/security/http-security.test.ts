@@ -18,7 +18,7 @@ import { createLogger } from '../../../src/env/node/logger.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { NodeNetwork } from '../../../src/env/node/node-network.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/rights.ts'
 import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
@@ -39,7 +39,7 @@ const READS_MINE: AclBinding = {
 const SEES_CLUSTER: AclBinding = {
   ...rule,
   resourceType: AclResource.cluster,
-  resourceName: CLUSTER_NAME,
+  resourceName: CLUSTER_RESOURCE_NAME,
   operation: AclOperation.describe,
 }
 const logged: string[] = []

@@ -6,7 +6,7 @@ import { asNodeId } from '../../../src/base/brand.ts'
 import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { acceptAll, lossesOf, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
-import { Moves } from '../../../src/server/testing/moves.ts'
+import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
@@ -98,7 +98,7 @@ test('loss of the metadata waits for a learner, which may hold topics that no vo
 
 test('a learner that became the only metadata voter lets the founder be removed', async () => {
   const cluster = SimCluster.off({ nodes: 1 })
-  const moves = new Moves(cluster, [1, 2])
+  const moves = new SimReassignments(cluster, [1, 2])
   await cluster.boot(1)
   await cluster.join(2)
   cluster.joinsThrough(1, [2])

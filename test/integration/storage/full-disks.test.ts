@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { writeFileWhole } from '../../../src/storage/files.ts'
+import { writeFileAtomically } from '../../../src/storage/files.ts'
 import { FullCluster, REMEDIES } from '../../../src/server/testing/full-cluster.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -49,7 +49,7 @@ for (const restarts of [false, true]) {
     for (const host of hosts) {
       const { disk } = host.boot()
       await cluster.settle(disk.makeDirectory('/data/damaged.1'))
-      await cluster.settle(writeFileWhole(disk, '/data/damaged.1', 'x', new Uint8Array(RESERVE)))
+      await cluster.settle(writeFileAtomically(disk, '/data/damaged.1', 'x', new Uint8Array(RESERVE)))
       for (const path of ['/', '/data']) await cluster.settle(disk.syncDirectory(path))
       host.kill()
       host.files.capacityBytes = DISK

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../../../src/base/format-level.ts'
 import { recordsOfSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
-import { S3Answer } from '../../../src/objects/testing/test-s3.ts'
+import { TestS3Error } from '../../../src/objects/testing/test-s3.ts'
 import { metadataSourceOf } from '../../../src/server/testing/backed-up.ts'
 import { replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SETTLED_MS, type TieredCluster, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
@@ -162,7 +162,7 @@ test('credentials that may not delete still upload, and the markers stay few', a
   const answer = server.answer.bind(server)
   server.answer = (request) =>
     request.method === 'DELETE' || request.method === 'POST'
-      ? server.refusal(new S3Answer(403, 'AccessDenied'))
+      ? server.refusal(new TestS3Error(403, 'AccessDenied'))
       : answer(request)
   const real = await world.cluster('real', 1).begin(2)
   await assertTiers(world, real)

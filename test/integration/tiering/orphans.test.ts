@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLogId } from '../../../src/base/brand.ts'
 import { EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { aloneIn, aloneOver } from '../../../src/replicated-log/testing/alone.ts'
+import { soleVoterOf, standaloneLogHost } from '../../../src/replicated-log/testing/alone.ts'
 import { openStore } from '../../../src/storage/open-store.ts'
 import { dropOrphans } from '../../../src/controller/orphans.ts'
 
@@ -14,12 +14,12 @@ test('a log that is still opening is dropped once it is open', async () => {
   const machine = simulation.host('node')
   const env = machine.boot()
   const store = await simulation.settle(openStore(env, { directory: '/data' }))
-  const host = aloneOver(store, { fatal: env.host.fatal })
+  const host = standaloneLogHost(store, { fatal: env.host.fatal })
   const opening = host.open({
     id: asLogId('t-0'),
     directory: 't-0',
     config: { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 },
-    voters: aloneIn(store),
+    voters: soleVoterOf(store),
   })
   dropOrphans({ env, store, host, controller: { image: EMPTY_METADATA } })
   await simulation.settle(opening)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
 import {
-  initialized,
+  initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
   transact,
   valuesOf,
@@ -63,7 +63,7 @@ test('a follower uploads a segment again with its aborted transactions, when a c
   const configs = { 'remote.storage.enable': 'true', 'segment.bytes': '4096' }
   await sim.create('t', { assignments: [[2, 1]], configs })
   const client = sim.client()
-  const producer = await sim.settle(initialized(client, 'p'))
+  const producer = await sim.settle(initTransactionalProducer(client, 'p'))
   for (const end of ['abort', 'commit', 'commit'] as const) {
     await sim.settle(transact(producer, { topic: 't', values: [end], end, bytes: 3000 }), 30_000)
   }

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
-import { BackedUp } from '../../../src/server/testing/backed-up.ts'
-import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
 import {
-  initialized,
+  initTransactionalProducer,
   type ScriptedTransaction,
   SMALL_INTERNAL_TOPICS,
   transact,
@@ -28,8 +28,8 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   }
   await sim.create('t', { assignments: [[1, 2, 3]], configs })
   const client = sim.client()
-  const long = await sim.settle(initialized(client, 'long'))
-  const short = await sim.settle(initialized(client, 'short'))
+  const long = await sim.settle(initTransactionalProducer(client, 'long'))
+  const short = await sim.settle(initTransactionalProducer(client, 'short'))
   // A segment holds one record.
   const write = (producer: typeof long, values: string[], end: ScriptedTransaction['end']) =>
     sim.settle(transact(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
@@ -62,10 +62,10 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   assert.equal(first?.offset, 0)
   assert.deepEqual((await cluster.check()).damaged, [])
 
-  const world = await BackedUp.of(sim)
+  const world = await BackedUpCluster.of(sim)
   await sim.settle(world.backup().once(), 60_000)
   const target = await SimCluster.start({ nodes: 1, seed: 2 })
-  const run = await restoreOf(target, await copyOf(world))
+  const run = await newRestoreRun(target, await copyBackupStore(world))
   const { aborted } = await target.settle(run.run(await target.settle(run.plan())), 60_000)
   assert.deepEqual(aborted, [])
   assert.deepEqual(await target.settle(valuesOf(target.client(), 't')), committed)

@@ -7,7 +7,7 @@ import { batchOf, fetchRequest, produce, valuesIn } from '../../../src/broker/te
 import { APIS } from '../../../src/protocol/apis.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { initialized, transact } from '../../../src/server/testing/transaction-script.ts'
+import { initTransactionalProducer, transact } from '../../../src/server/testing/transaction-script.ts'
 
 async function start({ config = {}, level = undefined as number | undefined } = {}) {
   const cluster = SimCluster.off({ config })
@@ -56,7 +56,7 @@ test('a consumer is redirected to the follower in its rack, which serves committ
   assert.deepEqual(await read(2, 'b', 99), REFUSED)
   assert.equal((await read(1, 'b', 99)).error, 'OFFSET_OUT_OF_RANGE')
 
-  const producer = await cluster.settle(initialized(cluster.client(), 'id'))
+  const producer = await cluster.settle(initTransactionalProducer(cluster.client(), 'id'))
   await cluster.settle(transact(producer, { topic: 't', values: ['aborted'], end: 'abort' }))
   await cluster.settle(transact(producer, { topic: 't', values: ['open'], end: 'open' }))
   await cluster.pass(50)

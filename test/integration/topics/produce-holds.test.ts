@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
-import { Moves } from '../../../src/server/testing/moves.ts'
+import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { valuesOf } from '../../../src/server/testing/transaction-script.ts'
 import { batchOf, produceRequest } from '../../../src/broker/testing/requests.ts'
@@ -13,7 +13,7 @@ import { HOLD_MS_MAX } from '../../../src/broker/produce/holds.ts'
 
 async function started() {
   const sim = SimCluster.off({ nodes: 4 })
-  const moves = new Moves(sim)
+  const moves = new SimReassignments(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1, 2, 3]] })
   return { sim, moves, leader: moves.replica(1, moves.logId('t'))!.raft }

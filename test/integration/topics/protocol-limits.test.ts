@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
-import { defaultOf } from '../../../src/protocol/defaults.ts'
+import { fieldDefaultOf } from '../../../src/protocol/defaults.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
-import { errorFinder } from '../../../src/protocol/error-fields.ts'
+import { compileErrorCodeFinder } from '../../../src/protocol/error-fields.ts'
 import type { AnyApi } from '../../../src/protocol/message.ts'
 import { decodeResponse, encodeRequest } from '../../../src/protocol/requests.ts'
 import type { Field, TypeNode } from '../../../src/protocol/schema.ts'
@@ -45,14 +45,14 @@ function valueOf(node: TypeNode, plan: Plan): unknown {
 function structOf(fields: readonly Field[], plan: Plan): unknown {
   const entries = fields.map((field) => {
     const { name, type } = field
-    if (!hasField(field, plan.version)) return [name, defaultOf(field)]
+    if (!hasField(field, plan.version)) return [name, fieldDefaultOf(field)]
     const inside = [...int64sIn(type, plan.version, field)]
     const isList = type.kind === 'array' && inside.length > 0 && type.element.kind === 'struct'
     if (isList || inside.includes(plan.marked)) return [name, valueOf(type, plan)]
     if (name === 'topicData' || name === 'partitionData') return [name, valueOf(type, plan)]
     // Produce needs a null transactional id to reach the log; the transaction APIs need one that exists.
     if (name === 'transactionalId') return [name, type.kind === 'nullable' ? null : 'x']
-    return [name, Object.hasOwn(plan.given, name) ? plan.given[name] : defaultOf(field)]
+    return [name, Object.hasOwn(plan.given, name) ? plan.given[name] : fieldDefaultOf(field)]
   })
   return Object.fromEntries(entries)
 }
@@ -100,7 +100,10 @@ test('every int64 field of every request accepts the limits of its type', async 
           client.write(Buffer.from(frame))
           const answer = await cluster.settle(client.nextFrame(1)).catch(() => assert.fail(what))
           const codes: number[] = []
-          errorFinder(api.response.node)(decodeResponse(api, version, answer).body, (code) => void codes.push(code))
+          compileErrorCodeFinder(api.response.node)(
+            decodeResponse(api, version, answer).body,
+            (code) => void codes.push(code),
+          )
           assert.ok(!codes.includes(ErrorCode.UNKNOWN_SERVER_ERROR), what)
           if (api === APIS.OffsetCommit) assert.deepEqual(codes, [], what)
         }

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isOffline } from '../../../src/admin/cluster-admin.ts'
-import { Moves } from '../../../src/server/testing/moves.ts'
+import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 test('a partition that changes its voters is offline only if the election takes too long', async () => {
   const sim = SimCluster.off({ nodes: 2 })
-  const moves = new Moves(sim)
+  const moves = new SimReassignments(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1]] })
   const reported = () => [isOffline(sim.partition(1, 't')), sim.node(1).metrics.sum('chronik_partitions_offline')]

@@ -11,7 +11,7 @@ import { topicConfigs } from '../../../src/base/config/topic-configs.ts'
 import { Level } from '../../../src/base/format-level.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { byLeader, findOffsets } from '../../../src/client/partition-offsets.ts'
+import { groupByLeader, findOffsets } from '../../../src/client/partition-offsets.ts'
 import { retrying } from '../../../src/client/retrying.ts'
 import { MAX_TIMESTAMP } from '../../../src/partition/list-offsets.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
@@ -21,7 +21,12 @@ import * as header from '../../../src/records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch } from '../../../src/records/filler.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import { retireProducerIds } from '../../../src/records/retired-producer-ids.ts'
-import { CHOICES, foreignBatch, NANOSECONDS, oddBatch } from '../../../src/records/testing/boundary-values.ts'
+import {
+  BOUNDARY_BATCH_CHOICES,
+  foreignBatch,
+  NANOSECOND_TIMESTAMP,
+  boundaryValueBatch,
+} from '../../../src/records/testing/boundary-values.ts'
 import { commitAt, dumpLog, writeBatch } from '../../../src/server/testing/linked.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
@@ -29,13 +34,13 @@ import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-clus
 const A = { topic: 'a', partition: 0 }
 const TOPIC = { type: 'topic', name: 'a' } as const
 const RESTORING = { 'chronik.restoring': 'true', 'retention.ms': '-1' }
-const oddBatches = fc.array(fc.noBias(fc.nat()), CHOICES).map(oddBatch)
+const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICES).map(boundaryValueBatch)
 const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 30
 
 function leaderOf(client: Cluster) {
   return retrying(client, { timeoutMs: 10_000 }, async () => {
     await client.refresh([A.topic])
-    const [node] = (await byLeader(client, [A])).keys()
+    const [node] = (await groupByLeader(client, [A])).keys()
     return client.connectionTo(node!)
   })
 }
@@ -120,7 +125,7 @@ test('segments that begin with a boundary timestamp are tiered and read back', a
   const tiered = { 'remote.storage.enable': 'true', 'segment.bytes': '4096', 'local.retention.bytes': '1' }
   await sim.create('a', { configs: { ...RESTORING, ...tiered } })
   const client = sim.client()
-  const timestamps = [-(2n ** 63n), -5n, NANOSECONDS, 2n ** 63n - 1n, 0n]
+  const timestamps = [-(2n ** 63n), -5n, NANOSECOND_TIMESTAMP, 2n ** 63n - 1n, 0n]
   for (const [offset, timestamp] of timestamps.entries()) {
     const batch = foreignBatch({ baseOffset: BigInt(offset), records: [{ timestamp, key: 0, valueBytes: 3_000 }] })
     assert.equal(await sim.settle(restore(client, batch)), ErrorCode.NONE)
@@ -148,7 +153,7 @@ async function atLevel(max: number): Promise<{ cluster: SimCluster; client: Clus
 }
 
 test('a cluster gets no wide timestamp that its feature level lacks', async () => {
-  const records = [{ timestamp: NANOSECONDS, key: 0, valueBytes: 0 }]
+  const records = [{ timestamp: NANOSECOND_TIMESTAMP, key: 0, valueBytes: 0 }]
   const tiers = await atLevel(Level.WIDE_TIMESTAMPS - 1)
   assert.equal(
     await tiers.cluster.settle(restore(tiers.client, foreignBatch({ records }))),
@@ -174,7 +179,7 @@ test('records behind a gap of more than 2^31 offsets are read, searched and comp
     foreignBatch({
       baseOffset: BigInt(gap + i),
       records: [{ timestamp, key: 0, valueBytes: 1 }],
-      maxTimestamp: NANOSECONDS,
+      maxTimestamp: NANOSECOND_TIMESTAMP,
     }),
   )
   assert.equal(await cluster.settle(restore(client, Buffer.concat([...fillers, ...batches]))), ErrorCode.NONE)

@@ -9,11 +9,11 @@ import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
 import { acceptAll, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import {
-  initialized,
+  initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
   transact,
   valuesOf,
-  workOn,
+  consumeFromShareGroup,
 } from '../../../src/server/testing/transaction-script.ts'
 
 /** Replaces the disk with the only replica of a topic. */
@@ -29,13 +29,13 @@ test('a transaction that its coordinator has lost is aborted at once', async () 
   const cluster = await SimCluster.start({ config })
   await cluster.create('t', { replicas: 3 })
   const client = cluster.client()
-  const before = await cluster.settle(initialized(client, 'p'))
+  const before = await cluster.settle(initTransactionalProducer(client, 'p'))
   await cluster.settle(transact(before, { topic: 't', values: ['a'], end: 'commit' }))
   await cluster.settle(transact(before, { topic: 't', values: ['orphaned'], end: 'open' }))
   await lose(cluster, '__transaction_state')
   await cluster.pass(3000)
   await assert.rejects(cluster.settle(before.commit()), { name: 'TransactionError' })
-  const after = await cluster.settle(initialized(client, 'p'))
+  const after = await cluster.settle(initTransactionalProducer(client, 'p'))
   await cluster.settle(transact(after, { topic: 't', values: ['b'], end: 'commit' }))
   await cluster.pass(100)
   assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b'])
@@ -44,7 +44,7 @@ test('a transaction that its coordinator has lost is aborted at once', async () 
 const WORKERS = { groupId: 'workers', topics: ['t'] }
 
 async function produce(cluster: SimCluster, client: Cluster, ...values: string[]): Promise<void> {
-  const producer = await cluster.settle(initialized(client, 'p'))
+  const producer = await cluster.settle(initTransactionalProducer(client, 'p'))
   await cluster.settle(transact(producer, { topic: 't', values, end: 'commit' }))
 }
 
@@ -56,7 +56,7 @@ async function worked(replicas: number, config: Readonly<Record<string, string>>
   await produce(cluster, client, 'a', 'b')
   const earliest = { 'share.auto.offset.reset': 'earliest' }
   await cluster.settle(alterConfig(client, { type: 'group', name: 'workers' }, earliest))
-  await cluster.settle(workOn(client, WORKERS, 2), 30_000)
+  await cluster.settle(consumeFromShareGroup(client, WORKERS, 2), 30_000)
   return { cluster, client }
 }
 
@@ -64,7 +64,7 @@ test('a share group gets the new records that reuse the offsets of lost ones', a
   const { cluster, client } = await worked(1)
   await lose(cluster, 't')
   await produce(cluster, client, 'c', 'd', 'e')
-  assert.deepEqual(await cluster.settle(workOn(client, WORKERS, 3), 30_000), ['c', 'd', 'e'])
+  assert.deepEqual(await cluster.settle(consumeFromShareGroup(client, WORKERS, 3), 30_000), ['c', 'd', 'e'])
 })
 
 test('a share group whose state is lost skips nothing: it waits for its offsets to be reset', async () => {
@@ -78,5 +78,5 @@ test('a share group whose state is lost skips nothing: it waits for its offsets 
   await assert.rejects(cluster.settle(worker.poll(20_000), 30_000), /has no state/)
   await cluster.settle(worker.close())
   await cluster.settle(resetShareOffsets(client, 'workers', [{ topic: 't', partition: 0, offset: 1 }]))
-  assert.deepEqual(await cluster.settle(workOn(client, WORKERS, 1), 30_000), ['b'])
+  assert.deepEqual(await cluster.settle(consumeFromShareGroup(client, WORKERS, 1), 30_000), ['b'])
 })

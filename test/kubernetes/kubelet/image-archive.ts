@@ -59,7 +59,7 @@ export async function writeImageArchive(image: ImageParts, file: string): Promis
       config: { mediaType: typeOf('config.v1+json'), ...config },
       layers: [{ mediaType: typeOf('layer.v1.tar'), ...layer }],
     })
-    const annotations = { 'io.containerd.image.name': fullName(image.name) }
+    const annotations = { 'io.containerd.image.name': qualifiedImageName(image.name) }
     const manifests = [{ mediaType: typeOf('manifest.v1+json'), ...manifest, annotations }]
     const index = JSON.stringify({ schemaVersion: 2, manifests })
     writeFileSync(path.join(staging, 'index.json'), index)
@@ -73,7 +73,7 @@ export async function writeImageArchive(image: ImageParts, file: string): Promis
 }
 
 /** Expands an image name as container engines do: the registry defaults to docker.io and the tag to `latest`. */
-export function fullName(name: string): string {
+export function qualifiedImageName(name: string): string {
   const [first = '', ...rest] = name.split('/')
   const hasRegistry = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost')
   const repository = hasRegistry ? name : `docker.io/${rest.length === 0 ? 'library/' : ''}${name}`

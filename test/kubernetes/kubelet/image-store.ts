@@ -31,7 +31,7 @@ export async function imageStore(archives: readonly string[]): Promise<string> {
 }
 
 /** Clones the store for one machine. containerd's databases are copied, and the images are hard-linked where possible. */
-export async function beginWith(store: string, root: string): Promise<void> {
+export async function cloneImageStore(store: string, root: string): Promise<void> {
   const databases = ['io.containerd.metadata.v1.bolt', 'io.containerd.snapshotter.v1.overlayfs']
   const linked = await run('cp', ['-al', store, root])
   if (linked.code !== 0) {

@@ -5,11 +5,11 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
-import { ended } from '../../../src/chaos/processes/process.ts'
-import { programs } from '../plane/install.ts'
+import { waitForProcessExit } from '../../../src/chaos/processes/process.ts'
+import { controlPlaneBinDirectory } from '../plane/install.ts'
 import type { NodeObject } from '../plane/objects.ts'
-import { ApiError, type Machine, type Plane, type PodNetwork } from '../plane/plane.ts'
-import { beginWith } from './image-store.ts'
+import { ApiError, type Machine, type KubeTestCluster, type PodNetwork } from '../plane/plane.ts'
+import { cloneImageStore } from './image-store.ts'
 import { containerPrograms } from './install.ts'
 import { MachinePodNetworks } from './pod-networks.ts'
 import {
@@ -54,24 +54,24 @@ exit $?`
 
 export class Kubelet {
   readonly machine: Machine
-  readonly #plane: Plane
+  readonly #plane: KubeTestCluster
   readonly #files: MachineFiles
   #running:
     | { readonly child: ChildProcess; readonly network: PodNetwork; readonly pods: MachinePodNetworks }
     | undefined
 
-  private constructor(plane: Plane, machine: Machine) {
+  private constructor(plane: KubeTestCluster, machine: Machine) {
     this.#plane = plane
     this.machine = machine
     this.#files = { directory: machine.directory, sockets: `/run/machines/${machine.name}` }
   }
 
   /** Starts the kubelet and waits until it accepts pods. Only the images in `store` (image-store.ts) are available; none are pulled. */
-  static async start(plane: Plane, machine: Machine, store: string): Promise<Kubelet> {
+  static async start(plane: KubeTestCluster, machine: Machine, store: string): Promise<Kubelet> {
     const kubelet = new Kubelet(plane, machine)
     const library = path.join(machine.directory, 'lib')
     mkdirSync(library, { recursive: true })
-    await beginWith(store, path.join(library, 'containerd'))
+    await cloneImageStore(store, path.join(library, 'containerd'))
     await kubelet.boot()
     return kubelet
   }
@@ -117,7 +117,7 @@ export class Kubelet {
     this.#running = undefined
     if (running === undefined) return
     running.child.kill('SIGKILL')
-    await ended(running.child)
+    await waitForProcessExit(running.child)
     await running.pods.close()
     await running.network.close()
   }
@@ -146,7 +146,7 @@ export class Kubelet {
   #command(): string[] {
     const { name, zone, address } = this.machine
     return [
-      path.join(programs, 'kubelet'),
+      path.join(controlPlaneBinDirectory, 'kubelet'),
       `--config=${path.join(this.#files.directory, 'kubelet.yaml')}`,
       `--kubeconfig=${this.#plane.environment['KUBECONFIG']}`,
       `--hostname-override=${name}`,

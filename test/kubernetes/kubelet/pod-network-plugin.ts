@@ -4,14 +4,14 @@
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import type { NetworkAnswer, NetworkRequest } from './pod-networks.ts'
+import type { NetworkResponse, NetworkRequest } from './pod-networks.ts'
 
 const cniVersion = '0.4.0'
 
-async function ask(request: NetworkRequest): Promise<NetworkAnswer> {
+async function ask(request: NetworkRequest): Promise<NetworkResponse> {
   const socket = connect(process.env['CHRONIK_POD_NETWORKS'] ?? '')
   socket.end(JSON.stringify(request))
-  const answer = JSON.parse(await text(socket)) as NetworkAnswer
+  const answer = JSON.parse(await text(socket)) as NetworkResponse
   if (answer.error !== undefined) throw new Error(answer.error)
   return answer
 }

@@ -2,7 +2,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
-import type { Machine, Plane, PodNetwork } from '../plane/plane.ts'
+import type { Machine, KubeTestCluster, PodNetwork } from '../plane/plane.ts'
 
 export interface NetworkRequest {
   readonly what: 'open' | 'close'
@@ -11,20 +11,20 @@ export interface NetworkRequest {
   readonly podUid: string
 }
 
-export interface NetworkAnswer {
+export interface NetworkResponse {
   readonly file?: string
   readonly address?: string
   readonly error?: string
 }
 
 export class MachinePodNetworks {
-  readonly #plane: Plane
+  readonly #plane: KubeTestCluster
   readonly #machine: Machine
   /** The open networks, keyed by pause container id. */
   readonly #open = new Map<string, { readonly podUid: string; readonly network: PodNetwork }>()
   readonly #server: Server
 
-  constructor(plane: Plane, machine: Machine, socketFile: string) {
+  constructor(plane: KubeTestCluster, machine: Machine, socketFile: string) {
     this.#plane = plane
     this.#machine = machine
     // The plugin sends its request, half-closes the socket, and then reads the response.
@@ -44,7 +44,7 @@ export class MachinePodNetworks {
   }
 
   async #serve(socket: Socket): Promise<void> {
-    let answer: NetworkAnswer
+    let answer: NetworkResponse
     try {
       answer = await this.#answer(JSON.parse(await text(socket)) as NetworkRequest)
     } catch (error) {
@@ -54,7 +54,7 @@ export class MachinePodNetworks {
     socket.end(JSON.stringify(answer))
   }
 
-  async #answer({ what, container, podUid }: NetworkRequest): Promise<NetworkAnswer> {
+  async #answer({ what, container, podUid }: NetworkRequest): Promise<NetworkResponse> {
     if (what === 'open') {
       const network = await this.#plane.openPodNetwork(this.#machine, podUid)
       this.#open.set(container, { podUid, network })

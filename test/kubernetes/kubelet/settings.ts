@@ -50,7 +50,7 @@ export function networkConfig(): string {
   return JSON.stringify({ cniVersion: '0.4.0', name: 'pods', plugins: [{ type: podNetworkPlugin }] })
 }
 
-export interface ClusterNames {
+export interface ClusterDnsConfig {
   readonly server: string
   readonly domain: string
 }
@@ -64,7 +64,7 @@ const restartPauseSeconds = 5
 const syncSeconds = 10
 
 /** Returns the kubelet's config as JSON, which is valid YAML. */
-export function kubeletConfig(files: MachineFiles, names: ClusterNames): string {
+export function kubeletConfig(files: MachineFiles, names: ClusterDnsConfig): string {
   return JSON.stringify({
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',

@@ -1,7 +1,7 @@
 // The IP addresses of the test sandbox. Its network is isolated, so they mean nothing outside of it.
 
 /** The address of the router between all pods. The API server and the DNS server listen on it. */
-export const hub = '172.31.0.1'
+export const hubAddress = '172.31.0.1'
 /** The hub's Kubernetes node name. */
 export const hubName = 'control-plane'
 export const machineRange = '172.31.0.0/24'
@@ -23,7 +23,7 @@ export function podAddress(index: number): string {
 
 export const serviceRange = '10.96.0.0/16'
 /** The cluster IP of the DNS service, as listed in each pod's /etc/resolv.conf. */
-export const namesAddress = '10.96.0.10'
+export const dnsServiceAddress = '10.96.0.10'
 
 function within(base: string, offset: number): string {
   const number = base.split('.').reduce((sum, part) => sum * 256 + Number(part), 0) + offset

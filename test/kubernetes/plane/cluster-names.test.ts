@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ClusterNames } from './cluster-names.ts'
+import { ClusterDnsRecords } from './cluster-names.ts'
 import type { Endpoint, EndpointSlice, Service } from './objects.ts'
 
 const metadata = (name: string) => ({ name, uid: name, namespace: 'shop', resourceVersion: '1' })
@@ -15,7 +15,7 @@ function slice(owner: string, name: string, ...endpoints: Endpoint[]): EndpointS
 const ready = { ready: true }
 
 test('a headless service resolves to its ready pods, and each pod has its own name', () => {
-  const names = new ClusterNames('cluster.local')
+  const names = new ClusterDnsRecords('cluster.local')
   names.onService('ADDED', service('log', { clusterIP: 'None' }))
   assert.equal(names.find('log.shop.svc.cluster.local'), undefined)
   const one = { addresses: ['10.0.0.1'], hostname: 'log-0', conditions: ready }
@@ -37,7 +37,7 @@ test('a headless service resolves to its ready pods, and each pod has its own na
 })
 
 test('a service with a cluster IP resolves to it, with or without pods', () => {
-  const names = new ClusterNames('cluster.local')
+  const names = new ClusterDnsRecords('cluster.local')
   const front = { clusterIP: '10.96.0.7', clusterIPs: ['10.96.0.7'] }
   names.onService('ADDED', service('front', front))
   assert.deepEqual(names.find('front.shop.svc.cluster.local'), ['10.96.0.7'])
@@ -47,7 +47,7 @@ test('a service with a cluster IP resolves to it, with or without pods', () => {
 })
 
 test('names outside the cluster do not resolve; a name that only has subdomains exists', () => {
-  const names = new ClusterNames('Cluster.Example')
+  const names = new ClusterDnsRecords('Cluster.Example')
   names.onService('ADDED', service('front', { clusterIPs: ['10.96.0.7'] }))
   assert.equal(names.owns('front.shop.svc.cluster.local'), false)
   assert.equal(names.find('example.com'), undefined)

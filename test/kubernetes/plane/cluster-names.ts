@@ -8,7 +8,7 @@ type Change = 'ADDED' | 'MODIFIED' | 'DELETED'
 /** The label that names an EndpointSlice's Service. */
 const ownerLabel = 'kubernetes.io/service-name'
 
-export class ClusterNames {
+export class ClusterDnsRecords {
   readonly #domain: string
   readonly #services = new Map<string, Service>()
   /** EndpointSlices, keyed by the service's `name.namespace` and then by the slice's id. */

@@ -7,8 +7,8 @@ import path from 'node:path'
 import { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { hub, hubName, machineRange, podRange, serviceRange } from './addresses.ts'
-import { programs } from './install.ts'
+import { hubAddress, hubName, machineRange, podRange, serviceRange } from './addresses.ts'
+import { controlPlaneBinDirectory } from './install.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
 import { ApiError } from './plane.ts'
 
@@ -92,7 +92,7 @@ export class ControlPlane {
 
   #spawn(name: string, flags: readonly string[]): void {
     const options = { logFile: this.#file(`${name}.log`), env: { PATH: process.env['PATH'] } }
-    this.#running.push(new Program(path.join(programs, name), flags, options))
+    this.#running.push(new Program(path.join(controlPlaneBinDirectory, name), flags, options))
   }
 
   #writeKeys(token: string): void {
@@ -111,8 +111,8 @@ export class ControlPlane {
     const { domain, evictionSeconds } = this.#options
     return [
       '--etcd-servers=http://127.0.0.1:2379',
-      `--bind-address=${hub}`,
-      `--advertise-address=${hub}`,
+      `--bind-address=${hubAddress}`,
+      `--advertise-address=${hubAddress}`,
       `--secure-port=${apiPort}`,
       `--cert-dir=${this.#file('certificates')}`,
       `--token-auth-file=${this.#file('tokens.csv')}`,
@@ -152,7 +152,7 @@ export class ControlPlane {
       for (const program of this.#running) if (program.hasEnded) throw program.failure('ended')
       try {
         const certificate = readFileSync(this.#certificate, 'utf8')
-        this.#server = { url: `https://${hub}:${apiPort}`, certificate, token }
+        this.#server = { url: `https://${hubAddress}:${apiPort}`, certificate, token }
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined // the API server has not created it yet
         throw error

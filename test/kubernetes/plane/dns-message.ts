@@ -1,6 +1,6 @@
 // Parses and encodes the subset of DNS messages (RFC 1035) that a server of A records needs.
 
-export interface Question {
+export interface DnsQuestion {
   readonly id: number
   /** The queried name in lower case, without the trailing dot. */
   readonly name: string
@@ -18,10 +18,10 @@ const headerLength = 12
 /** The size limit of UDP responses. Larger ones need TCP, because this server ignores EDNS. */
 const udpLimit = 512
 
-export const codes = { found: 0, noSuchName: 3 } as const
+export const dnsResponseCodes = { found: 0, noSuchName: 3 } as const
 
 /** Parses a DNS query. Returns undefined unless it is a standard query with exactly one question. */
-export function readQuestion(message: Buffer): Question | undefined {
+export function readQuestion(message: Buffer): DnsQuestion | undefined {
   if (message.length < headerLength || message.readUInt16BE(4) !== 1) return undefined
   const flags = message.readUInt16BE(2)
   if ((flags & 0xf800) !== 0) return undefined // a response, or not a standard query
@@ -44,8 +44,8 @@ export function readQuestion(message: Buffer): Question | undefined {
   }
 }
 
-export interface Reply {
-  readonly code: (typeof codes)[keyof typeof codes]
+export interface DnsReply {
+  readonly code: (typeof dnsResponseCodes)[keyof typeof dnsResponseCodes]
   readonly addresses: readonly string[]
   /** How long clients may cache the response, including a negative one. */
   readonly ttlSeconds: number
@@ -54,7 +54,7 @@ export interface Reply {
 }
 
 /** Encodes the response. One that is too long for UDP is marked as truncated, so that the client retries over TCP. */
-export function writeReply(question: Question, reply: Reply, transport: 'udp' | 'tcp'): Buffer {
+export function writeReply(question: DnsQuestion, reply: DnsReply, transport: 'udp' | 'tcp'): Buffer {
   const answers = reply.addresses.map((address) => addressRecord(address, reply.ttlSeconds))
   const authority = answers.length === 0 && reply.zone !== undefined ? [soaRecord(reply.zone, reply.ttlSeconds)] : []
   const whole = message(question, reply, answers, authority, false)
@@ -63,8 +63,8 @@ export function writeReply(question: Question, reply: Reply, transport: 'udp' | 
 }
 
 function message(
-  question: Question,
-  reply: Reply,
+  question: DnsQuestion,
+  reply: DnsReply,
   answers: readonly Buffer[],
   authority: readonly Buffer[],
   truncated: boolean,

@@ -9,9 +9,17 @@ const packages = ['kubernetes-server=1.34.3', 'kubernetes-client=1.34.3', 'kuber
 const cache = cachePath('kubernetes')
 
 /** The directory of the binaries. Its name contains the versions, so changing them triggers a new installation. */
-export const programs = path.join(cache, packages.map((name) => name.replace(/^.*=/, '')).join('-'), 'bin')
+export const controlPlaneBinDirectory = path.join(
+  cache,
+  packages.map((name) => name.replace(/^.*=/, '')).join('-'),
+  'bin',
+)
 
 /** Installs the programs. Returns undefined on success, or the reason for the failure. */
 export async function installPrograms(): Promise<string | undefined> {
-  return whyNoNamespaces() ?? (await provide('networks')) ?? installFromConda(path.dirname(programs), packages)
+  return (
+    whyNoNamespaces() ??
+    (await provide('networks')) ??
+    installFromConda(path.dirname(controlPlaneBinDirectory), packages)
+  )
 }

@@ -2,7 +2,7 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { hub, hubName, machineAddress } from './addresses.ts'
+import { hubAddress, hubName, machineAddress } from './addresses.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
 import type { PodNetworks } from './network.ts'
 import type { NodeObject } from './objects.ts'
@@ -99,7 +99,7 @@ export class TestMachine implements Machine {
 export async function registerHub(api: KubeApi): Promise<void> {
   const labels = { 'node-role.kubernetes.io/control-plane': '' }
   const taints = [{ key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' }]
-  await registerNode(api, { name: hubName, address: hub, labels, taints })
+  await registerNode(api, { name: hubName, address: hubAddress, labels, taints })
 }
 
 /** Renews the machines' leases until the signal aborts. A running machine that is marked as lost reports itself ready again. */

@@ -2,15 +2,15 @@
 
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { createServer, type Server, type Socket } from 'node:net'
-import { codes, readQuestion, typeA, writeReply, type Question } from './dns-message.ts'
+import { dnsResponseCodes, readQuestion, typeA, writeReply, type DnsQuestion } from './dns-message.ts'
 
-export interface KnownNames {
+export interface DnsZone {
   owns(name: string): boolean
   find(name: string): readonly string[] | undefined
 }
 
 export interface NameServerOptions {
-  readonly names: KnownNames
+  readonly names: DnsZone
   readonly zone: string
   readonly ttlSeconds: number
   readonly address: string
@@ -61,11 +61,11 @@ export class NameServer {
     return question === undefined ? undefined : writeReply(question, this.#replyTo(question), transport)
   }
 
-  #replyTo({ name, type }: Question): Parameters<typeof writeReply>[1] {
+  #replyTo({ name, type }: DnsQuestion): Parameters<typeof writeReply>[1] {
     const { names, zone, ttlSeconds } = this.#options
     const found = names.find(name)
     return {
-      code: found === undefined ? codes.noSuchName : codes.found,
+      code: found === undefined ? dnsResponseCodes.noSuchName : dnsResponseCodes.found,
       addresses: found === undefined || type !== typeA ? [] : this.#inTurn(found),
       ttlSeconds,
       zone: names.owns(name) ? zone : undefined,

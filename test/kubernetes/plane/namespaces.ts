@@ -8,7 +8,7 @@ import { Socket } from 'node:net'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { hub } from './addresses.ts'
+import { hubAddress } from './addresses.ts'
 
 const directoryVariable = 'CHRONIK_TEST_WORLD'
 /** The file descriptor whose closing shuts the sandbox down, so that it never outlives its parent process. */
@@ -34,12 +34,12 @@ set +e
 exit $?`
 
 /** Returns the sandbox's directory, or undefined if this process is not in a sandbox. */
-export function worldDirectory(): string | undefined {
+export function sandboxDirectory(): string | undefined {
   return process.env[directoryVariable]
 }
 
-/** Returns a signal that aborts when the sandbox must shut down. Only for the process that `runInWorld` started. */
-export function endOfWorld(): AbortSignal {
+/** Returns a signal that aborts when the sandbox must shut down. Only for the process that `runInSandbox` started. */
+export function sandboxShutdownSignal(): AbortSignal {
   const controller = new AbortController()
   const line = new Socket({ fd: lifeline })
   line.unref()
@@ -50,7 +50,7 @@ export function endOfWorld(): AbortSignal {
   return controller.signal
 }
 
-export interface WorldOptions {
+export interface SandboxOptions {
   /** The program to run in the sandbox, with its arguments. */
   readonly program: readonly [file: string, ...args: string[]]
   /** The sandbox's directory, which is kept. By default a temporary one is used, and kept only after a failure. */
@@ -60,10 +60,10 @@ export interface WorldOptions {
 }
 
 /** Runs a program in a new sandbox, and returns its exit code. */
-export async function runInWorld(options: WorldOptions): Promise<number> {
+export async function runInSandbox(options: SandboxOptions): Promise<number> {
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-kubernetes-'))
   mkdirSync(directory, { recursive: true })
-  writeFileSync(path.join(directory, 'resolv.conf'), `nameserver ${hub}\n`)
+  writeFileSync(path.join(directory, 'resolv.conf'), `nameserver ${hubAddress}\n`)
   const namespaces = ['--net', '--mount', '--pid', '--ipc', '--uts']
   const child = spawn(
     'unshare',
@@ -102,7 +102,7 @@ function untilEnded(child: ChildProcess, ignoreInterrupts: boolean): Promise<num
 }
 
 /** Throws unless the network has only a loopback interface, so that the control plane never starts in the host's network. */
-export async function assertNoWayOut(): Promise<void> {
+export async function assertNetworkIsolated(): Promise<void> {
   const { stdout } = await runOk('ip', ['-json', 'link'])
   const links = (JSON.parse(stdout.toString()) as { ifname: string }[]).map(({ ifname }) => ifname)
   const others = links.filter((name) => name !== 'lo')

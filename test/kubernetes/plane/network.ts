@@ -7,10 +7,10 @@ import { waitFor } from '../../../harness/wait.ts'
 import { run, runOk } from '../../../src/chaos/processes/process.ts'
 import {
   balancerRange,
-  hub,
+  hubAddress,
   machineAddress,
   machineRange,
-  namesAddress,
+  dnsServiceAddress,
   outsideAddress,
   podAddress,
   podRange,
@@ -49,7 +49,7 @@ export class PodNetworks {
       ['conf/default/send_redirects', '0'],
     ] as const
     for (const [name, value] of settings) writeFileSync(`/proc/sys/net/ipv4/${name}`, value)
-    const own = [hub, ...Array.from({ length: machines }, (_, index) => machineAddress(index))]
+    const own = [hubAddress, ...Array.from({ length: machines }, (_, index) => machineAddress(index))]
     await ip(
       ...own.map((address) => `address add ${address}/32 dev lo`),
       `link add ${nowhere.link} type bridge`,
@@ -57,7 +57,7 @@ export class PodNetworks {
       `link set ${nowhere.link} up`,
       `neighbour add ${nowhere.address} lladdr ${nowhere.hardware} dev ${nowhere.link}`,
       ...[podRange, serviceRange, balancerRange].map(
-        (range) => `route add ${range} via ${nowhere.address} dev ${nowhere.link} onlink src ${hub}`,
+        (range) => `route add ${range} via ${nowhere.address} dev ${nowhere.link} onlink src ${hubAddress}`,
       ),
     )
     await rules(fixedRules)
@@ -139,7 +139,7 @@ export class PodNetworks {
       `link add ${cable} type veth peer name eth0 netns ${namespace}`,
       `link set ${cable} addrgenmode none`,
       `link set ${cable} up`,
-      `route add ${address}/32 dev ${cable} src ${hub}`,
+      `route add ${address}/32 dev ${cable} src ${hubAddress}`,
     )
     await ipIn(
       namespace,
@@ -147,8 +147,8 @@ export class PodNetworks {
       'link set eth0 addrgenmode none',
       `address add ${address}/32 dev eth0`,
       'link set eth0 up',
-      `route add ${hub}/32 dev eth0 scope link`,
-      `route add default via ${hub} dev eth0`,
+      `route add ${hubAddress}/32 dev eth0 scope link`,
+      `route add default via ${hubAddress} dev eth0`,
     )
     let open = true
     return {
@@ -169,7 +169,7 @@ export class PodNetworks {
 /** Returns the resolv.conf that a kubelet writes for dnsPolicy ClusterFirst. */
 function resolvConfOf(kubeNamespace: string, domain: string): string {
   const search = [`${kubeNamespace}.svc.${domain}`, `svc.${domain}`, domain]
-  return `search ${search.join(' ')}\nnameserver ${namesAddress}\noptions ndots:5\n`
+  return `search ${search.join(' ')}\nnameserver ${dnsServiceAddress}\noptions ndots:5\n`
 }
 
 const ip = (...commands: readonly string[]): Promise<unknown> =>
@@ -191,7 +191,7 @@ table inet world {
   chain from-hub {
     type nat hook postrouting priority 90; policy accept;
     # Whoever asks a machine's address from here does so with that same address, which the machine itself has too.
-    ip saddr ${machineRange} ip saddr != ${hub} snat ip to ${hub}
+    ip saddr ${machineRange} ip saddr != ${hubAddress} snat ip to ${hubAddress}
   }
   chain cut-off-entering { }
   chain cut-off-passing { }

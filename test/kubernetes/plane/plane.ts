@@ -1,8 +1,8 @@
-// The interface of the test cluster: a real API server with its controllers, machines, pod networks and DNS. `startPlane` (start.ts)
-// creates one. The cluster and the process that controls it share an isolated sandbox (namespaces.ts), so that process can reach
+// The interface of the test cluster: a real API server with its controllers, machines, pod networks and DNS. `startKubeTestCluster`
+// (start.ts) creates one. The cluster and the process that controls it share an isolated sandbox (namespaces.ts), so that process can reach
 // every cluster address and name.
 
-export interface Plane {
+export interface KubeTestCluster {
   /** A JSON client of the API server with administrator access. Throws `ApiError` with the server's message. */
   readonly api: KubeApi
   /** The cluster's machines. Each is a Node whose lease is renewed while the machine is running and connected. */

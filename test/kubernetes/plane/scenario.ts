@@ -4,10 +4,10 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { waitFor } from '../../../harness/wait.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { namesAddress } from './addresses.ts'
+import { dnsServiceAddress } from './addresses.ts'
 import type { Scenario } from '../scenario.ts'
 import type { KubeObject, PersistentVolume, Service, VolumeClaim } from './objects.ts'
-import type { Machine, Plane, PodNetwork } from './plane.ts'
+import type { Machine, KubeTestCluster, PodNetwork } from './plane.ts'
 
 const port = 7000
 const nodePort = 30_700
@@ -98,7 +98,7 @@ function manifests(): string {
 }
 
 /** Waits until the pod has a machine and its volume, then marks it as running but not ready. */
-async function play(plane: Plane, name: string): Promise<Played> {
+async function play(plane: KubeTestCluster, name: string): Promise<Played> {
   const pod = await waitFor(`${name} to be placed`, 20_000, async () => {
     const found = (await plane.api.list<Pod>(pods)).items.find((one) => one.metadata.name === name)
     return found?.spec.nodeName === undefined ? undefined : found
@@ -124,7 +124,7 @@ function serve(network: PodNetwork, name: string, at: number): ChildProcess {
   return spawn('ip', ['netns', 'exec', network.namespace, ...node], { stdio: 'inherit' })
 }
 
-async function volumeOf(plane: Plane, pod: string): Promise<PersistentVolume> {
+async function volumeOf(plane: KubeTestCluster, pod: string): Promise<PersistentVolume> {
   const claim = await waitFor(`the volume of ${pod}`, 20_000, async () => {
     const found = await plane.api.get<VolumeClaim>(`${claims}/data-${pod}`)
     return found.status?.phase === 'Bound' ? found : undefined
@@ -133,7 +133,7 @@ async function volumeOf(plane: Plane, pod: string): Promise<PersistentVolume> {
 }
 
 /** Reports the pod's status, as a kubelet would. */
-async function say(plane: Plane, { name, network }: Played, ready: string): Promise<void> {
+async function say(plane: KubeTestCluster, { name, network }: Played, ready: string): Promise<void> {
   const status = {
     phase: 'Running',
     podIP: network.address,
@@ -143,7 +143,7 @@ async function say(plane: Plane, { name, network }: Played, ready: string): Prom
   await plane.api.patch(`${pods}/${name}/status`, { status })
 }
 
-async function tryNames(plane: Plane, first: Played, second: Played): Promise<void> {
+async function tryNames(plane: KubeTestCluster, first: Played, second: Played): Promise<void> {
   const { address } = second.network
   const name = 'web-1.web.default.svc.cluster.local'
   await expect(`the address of ${name}`, address, () => resolve(first.network, name))
@@ -157,7 +157,7 @@ async function tryNames(plane: Plane, first: Played, second: Played): Promise<vo
   await say(plane, second, 'True')
 }
 
-async function tryServices(plane: Plane, first: Played): Promise<void> {
+async function tryServices(plane: KubeTestCluster, first: Played): Promise<void> {
   const front = '/api/v1/namespaces/default/services/front'
   const { spec, status } = await plane.api.get<Service>(front)
   await expect('the service from a pod', 'web-1', () => ask(first.network, spec.clusterIP ?? ''))
@@ -194,7 +194,7 @@ async function tryCutOff(first: Played, second: Played): Promise<void> {
   await expect('the other pod again', 'web-1', ofSecond)
 }
 
-async function tryLost(plane: Plane, lost: Played): Promise<void> {
+async function tryLost(plane: KubeTestCluster, lost: Played): Promise<void> {
   const before = await volumeOf(plane, lost.name)
   await lost.machine.become('off')
   await waitFor(`${lost.name} to be told to go`, 60_000, async () => {
@@ -237,7 +237,7 @@ function resolve(from: PodNetwork, name: string): Promise<string> {
   return inside(
     from,
     `const resolver = new (require('dns').promises.Resolver)({ timeout: 500, tries: 1 })
-resolver.setServers(['${namesAddress}'])
+resolver.setServers(['${dnsServiceAddress}'])
 resolver.resolve4('${name}').then(String, ({ code }) => code).then(say)`,
   )
 }

@@ -5,21 +5,21 @@ import { connect } from 'node:net'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { hub, namesAddress } from './addresses.ts'
-import { ClusterNames } from './cluster-names.ts'
+import { hubAddress, dnsServiceAddress } from './addresses.ts'
+import { ClusterDnsRecords } from './cluster-names.ts'
 import { ControlPlane } from './control-plane.ts'
-import { programs } from './install.ts'
+import { controlPlaneBinDirectory } from './install.ts'
 import { KubeClient } from './kube-client.ts'
 import { LoadBalancers } from './load-balancers.ts'
 import { keepAlive, registerHub, TestMachine } from './machines.ts'
 import { NameServer } from './name-server.ts'
-import { assertNoWayOut, worldDirectory } from './namespaces.ts'
+import { assertNetworkIsolated, sandboxDirectory } from './namespaces.ts'
 import { PodNetworks } from './network.ts'
 import type { EndpointSlice, Service } from './objects.ts'
-import type { KubeApi, Machine, Plane } from './plane.ts'
+import type { KubeApi, Machine, KubeTestCluster } from './plane.ts'
 import { createStorageClasses, provisionVolumes } from './volumes.ts'
 
-export interface PlaneOptions {
+export interface KubeTestClusterOptions {
   /** The zone of each machine. The default is three machines in three zones. */
   readonly zones?: readonly string[]
   /** The cluster's DNS domain. The default is cluster.local. */
@@ -37,11 +37,11 @@ export interface PlaneOptions {
 const dnsPort = 53
 const proxyLimitMs = 30_000
 
-/** Starts a test cluster. The process must be in a sandbox (`runInWorld`). */
-export async function startPlane(options: PlaneOptions = {}): Promise<Plane> {
-  const directory = worldDirectory()
+/** Starts a test cluster. The process must be in a sandbox (`runInSandbox`). */
+export async function startKubeTestCluster(options: KubeTestClusterOptions = {}): Promise<KubeTestCluster> {
+  const directory = sandboxDirectory()
   if (directory === undefined) throw new Error('a plane starts only in a world of its own')
-  await assertNoWayOut()
+  await assertNetworkIsolated()
   const zones = options.zones ?? ['zone-a', 'zone-b', 'zone-c']
   const domain = options.domain ?? 'cluster.local'
   const machineGraceSeconds = options.machineGraceSeconds ?? 50
@@ -67,13 +67,13 @@ export async function startPlane(options: PlaneOptions = {}): Promise<Plane> {
   const nameServer = await startNames(api, domain, options.namesTtlSeconds ?? 5, end.signal)
 
   const environment = {
-    PATH: `${programs}:${process.env['PATH'] ?? ''}`,
+    PATH: `${controlPlaneBinDirectory}:${process.env['PATH'] ?? ''}`,
     HOME: directory, // for the caches of Helm and kubectl
     KUBECONFIG: control.kubeconfig,
   }
   const tool = async (name: string, args: readonly string[], input = ''): Promise<string> => {
     const limits = { env: environment, timeoutMs: 600_000, input }
-    return (await runOk(path.join(programs, name), args, limits)).stdout.toString()
+    return (await runOk(path.join(controlPlaneBinDirectory, name), args, limits)).stdout.toString()
   }
   return {
     api,
@@ -105,7 +105,7 @@ function indexOf(machines: readonly TestMachine[], wanted: Machine): number {
 
 /** Starts the DNS server, which watches the cluster and is exposed to pods as a Service. */
 async function startNames(api: KubeApi, domain: string, ttlSeconds: number, signal: AbortSignal): Promise<NameServer> {
-  const names = new ClusterNames(domain)
+  const names = new ClusterDnsRecords(domain)
   const balancers = new LoadBalancers(api)
   const onService = (type: 'ADDED' | 'MODIFIED' | 'DELETED', service: Service): void => {
     names.onService(type, service)
@@ -114,7 +114,7 @@ async function startNames(api: KubeApi, domain: string, ttlSeconds: number, sign
   void api.watch<Service>('/api/v1/services', onService, signal)
   const slices = '/apis/discovery.k8s.io/v1/endpointslices'
   void api.watch<EndpointSlice>(slices, (type, slice) => names.onSlice(type, slice), signal)
-  const server = new NameServer({ names, zone: domain, ttlSeconds, address: hub, port: dnsPort })
+  const server = new NameServer({ names, zone: domain, ttlSeconds, address: hubAddress, port: dnsPort })
   await server.start()
   await createNamesService(api)
   await waitFor('the proxy of services to know the name server', proxyLimitMs, accepts)
@@ -128,21 +128,21 @@ async function createNamesService(api: KubeApi): Promise<void> {
     kind: 'Service',
     apiVersion: 'v1',
     metadata: { name },
-    spec: { clusterIP: namesAddress, ports },
+    spec: { clusterIP: dnsServiceAddress, ports },
   })
   await api.create('/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices', {
     kind: 'EndpointSlice',
     apiVersion: 'discovery.k8s.io/v1',
     metadata: { name, labels: { 'kubernetes.io/service-name': name } },
     addressType: 'IPv4',
-    endpoints: [{ addresses: [hub] }],
+    endpoints: [{ addresses: [hubAddress] }],
     ports,
   })
 }
 
 function accepts(): Promise<true | undefined> {
   return new Promise((resolve) => {
-    const socket = connect({ host: namesAddress, port: dnsPort, timeout: 200 })
+    const socket = connect({ host: dnsServiceAddress, port: dnsPort, timeout: 200 })
     const say = (answer: true | undefined) => (): void => {
       socket.destroy()
       resolve(answer)

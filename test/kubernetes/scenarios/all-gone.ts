@@ -1,13 +1,13 @@
 // All pods are deleted at once, as in a Kubernetes migration or power loss, and return with new addresses and their old disks.
 
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Shaking } from './shaking.ts'
+import type { DisruptionScenario } from './shaking.ts'
 
 const recovery = 'from the last start to an acknowledgement'
 const recoveryMsMax = 5_000
 const restartMsMax = 120_000
 
-export const allGone: Shaking = {
+export const deleteAllPodsScenario: DisruptionScenario = {
   name: 'all-gone',
   about: `all pods are deleted, or killed, at once: writing goes on ${recoveryMsMax / 1000} s after the last one started`,
   msAtMost: { [recovery]: recoveryMsMax },

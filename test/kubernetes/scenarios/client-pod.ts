@@ -3,7 +3,7 @@
 import { realpathSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { ClientKind } from '../../../src/chaos/clients/load-clients.ts'
-import type { Machine, Plane, PodNetwork } from '../plane/plane.ts'
+import type { Machine, KubeTestCluster, PodNetwork } from '../plane/plane.ts'
 
 type Command = readonly [command: string, ...args: string[]]
 
@@ -19,7 +19,7 @@ export class ClientPod {
   }
 
   /** Opens a pod network on this machine. The clients are partitioned with the machine, and die if it loses power. */
-  static async open(plane: Plane, machine: Machine, name: string): Promise<ClientPod> {
+  static async open(plane: KubeTestCluster, machine: Machine, name: string): Promise<ClientPod> {
     const network = await plane.openPodNetwork(machine, name)
     const names = path.join(plane.directory, `${network.namespace}.resolv.conf`)
     writeFileSync(names, network.resolvConf(kubeNamespace))

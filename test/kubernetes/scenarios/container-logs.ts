@@ -4,7 +4,7 @@
 import { existsSync, linkSync, mkdirSync, statSync } from 'node:fs'
 import path from 'node:path'
 import type { KubeObject } from '../plane/objects.ts'
-import type { Plane } from '../plane/plane.ts'
+import type { KubeTestCluster } from '../plane/plane.ts'
 
 export interface Pod extends KubeObject {
   readonly spec: { readonly nodeName?: string }
@@ -24,12 +24,12 @@ export interface ContainerRun {
 }
 
 export class ContainerLogs {
-  readonly #plane: Plane
+  readonly #plane: KubeTestCluster
   readonly #runs = new Map<string, ContainerRun>()
   readonly #directory: string
 
   /** `labelSelector` chooses the pods. */
-  constructor(plane: Plane, pods: string, labelSelector: string, signal: AbortSignal) {
+  constructor(plane: KubeTestCluster, pods: string, labelSelector: string, signal: AbortSignal) {
     this.#plane = plane
     this.#directory = path.join(plane.directory, 'containers')
     mkdirSync(this.#directory, { recursive: true })

@@ -2,21 +2,21 @@
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import type { Scenario } from '../scenario.ts'
-import { todaysImage } from './images.ts'
+import { currentImage } from './images.ts'
 import { Installation } from './installation.ts'
 import { provideMachines } from './needs.ts'
 
 const graceSeconds = 30
 const silenceMs = 20_000
 
-export const cutOff: Scenario = {
+export const networkPartitionScenario: Scenario = {
   name: 'cut-off',
   about: 'a machine is cut off and comes back; the name server is silent during a restart',
   plane: { kubelets: true, machineGraceSeconds: graceSeconds, evictionSeconds: 5 },
   prepare: () => provideMachines(),
   async run(stage) {
     const { plane } = stage
-    const installation = await Installation.begin(stage, [await todaysImage()])
+    const installation = await Installation.begin(stage, [await currentImage()])
     const [, ...machines] = plane.machines // the clients are on the first one
     for (let round = 0; round < stage.repeat; round++) {
       const machine = machines[round % machines.length]

@@ -2,9 +2,9 @@
 // return when their machines do.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import type { Plane } from '../plane/plane.ts'
+import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
-import { todaysImage } from './images.ts'
+import { currentImage } from './images.ts'
 import { Installation } from './installation.ts'
 import { provideMachines } from './needs.ts'
 
@@ -17,7 +17,7 @@ export const drain: Scenario = {
   plane: { kubelets: true },
   prepare: () => provideMachines(),
   async run(stage) {
-    const installation = await Installation.begin(stage, [await todaysImage()])
+    const installation = await Installation.begin(stage, [await currentImage()])
     const names = stage.plane.machines.map(({ name }) => name)
     for (let round = 0; round < stage.repeat; round++) {
       const [first = '', second = ''] = [...names, ...names].slice(round % names.length)
@@ -35,7 +35,7 @@ export const drain: Scenario = {
 }
 
 /** Drains the machine, waits, and uncordons it. */
-async function maintain(plane: Plane, machine: string): Promise<void> {
+async function maintain(plane: KubeTestCluster, machine: string): Promise<void> {
   const forced = ['--ignore-daemonsets', '--delete-emptydir-data', `--timeout=${drainSeconds}s`]
   await plane.kubectl(['drain', machine, ...forced])
   await sleep(maintenanceMs)

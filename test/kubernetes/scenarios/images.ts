@@ -27,12 +27,12 @@ export interface PodImage {
 }
 
 export const repository = 'chronik'
-export const todaysTag = 'today'
+export const currentImageTag = 'today'
 
 /** Returns the image of this checkout. */
-export async function todaysImage(): Promise<PodImage> {
+export async function currentImage(): Promise<PodImage> {
   const root = await imageRoot()
-  return archived(todaysTag, root, () => Promise.resolve(root.directory))
+  return archived(currentImageTag, root, () => Promise.resolve(root.directory))
 }
 
 export const firstReleaseImage = (): Promise<PodImage> => imageOf(FIRST_RELEASE)

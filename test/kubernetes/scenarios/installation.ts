@@ -7,21 +7,21 @@ import { waitFor } from '../../../harness/wait.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
-import { Driver, type Delivery, type RunningLoad } from '../../../src/chaos/clients/driver.ts'
+import { LoadDriver, type Delivery, type RunningLoad } from '../../../src/chaos/clients/driver.ts'
 import { loadClients } from '../../../src/chaos/clients/load-clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { Recorder } from '../../../src/chaos/history/recorder.ts'
 import { unavailableMs } from '../../../src/chaos/phases.ts'
-import { Figures } from '../../../harness/load/figures.ts'
+import { TimingSamples } from '../../../harness/load/figures.ts'
 import { Group } from '../../../harness/load/group.ts'
 import { probe } from '../../../harness/load/probe.ts'
-import { judged, describeDelivery } from '../../../harness/load/judged.ts'
+import { checkRun, describeDelivery } from '../../../harness/load/judged.ts'
 import { findRelease } from '../../../harness/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
 import { releasedChart } from '../../helm/released-chart.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
-import type { Stage } from '../scenario.ts'
+import type { KubeScenarioContext } from '../scenario.ts'
 import { ClientPod, kubeNamespace } from './client-pod.ts'
 import { ContainerLogs, type Pod } from './container-logs.ts'
 import { repository, type PodImage } from './images.ts'
@@ -43,22 +43,22 @@ const problemsShown = 12
 export type Values = Readonly<Record<string, unknown>>
 
 export class Installation {
-  readonly figures = new Figures()
+  readonly figures = new TimingSamples()
   readonly kubelets: readonly Kubelet[]
   readonly logs: ContainerLogs
   readonly #end = new AbortController()
   readonly #env = nodeEnv({ log: { level: 'silent' } })
-  readonly #stage: Stage
+  readonly #stage: KubeScenarioContext
   readonly #clients: ClientPod
   readonly #recorder: Recorder
   readonly #problems: string[] = []
   #probes = 0
   #values: Values
-  #driver: Driver | undefined
+  #driver: LoadDriver | undefined
   #load: RunningLoad | undefined
   #group: Group | undefined
 
-  private constructor(stage: Stage, kubelets: readonly Kubelet[], clients: ClientPod) {
+  private constructor(stage: KubeScenarioContext, kubelets: readonly Kubelet[], clients: ClientPod) {
     this.#stage = stage
     this.kubelets = kubelets
     this.#clients = clients
@@ -70,7 +70,7 @@ export class Installation {
 
   /** Starts the machines and installs the first image. Resolves when the cluster is healthy and the clients are running. */
   static async begin(
-    stage: Stage,
+    stage: KubeScenarioContext,
     images: readonly [PodImage, ...PodImage[]],
     values: Values = {},
   ): Promise<Installation> {
@@ -203,7 +203,7 @@ export class Installation {
     await this.#group?.finish()
     const failed = this.deliveries.filter(({ outcome }) => outcome !== 'ok')
     for (const one of failed) this.problem(`not acknowledged: ${describeDelivery(one)}`)
-    const { line, problems } = await judged(this.#env, this.#recorder, where)
+    const { line, problems } = await checkRun(this.#env, this.#recorder, where)
     this.#stage.say(line)
     for (const text of problems) this.problem(text)
     for (const text of this.figures.lines()) this.#stage.say(text)
@@ -222,7 +222,7 @@ export class Installation {
     )
     const client = this.#clients.client(loadClients.librdkafka)
     const given = { ...where, name: 'writer', recordBytes, timeoutMs: deliveryMs }
-    this.#driver = new Driver({ ...given, client }, this.#recorder)
+    this.#driver = new LoadDriver({ ...given, client }, this.#recorder)
     await this.#driver.ready()
     await this.#driver.send(30, client.rate)
     this.#group = new Group(this.#env, this.#recorder, {

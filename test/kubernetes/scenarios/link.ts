@@ -5,9 +5,9 @@ import { waitFor } from '../../../harness/wait.ts'
 import { chart } from '../../helm/charts.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
-import type { Plane } from '../plane/plane.ts'
+import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
-import { repository, todaysImage, todaysTag } from './images.ts'
+import { repository, currentImage, currentImageTag } from './images.ts'
 import { provideMachines } from './needs.ts'
 
 const fromSource = '--from-config /etc/chronik/link/source.properties'
@@ -18,7 +18,7 @@ export const link: Scenario = {
   plane: { kubelets: true },
   prepare: () => provideMachines(),
   async run({ plane, say }) {
-    const store = await imageStore([(await todaysImage()).archive])
+    const store = await imageStore([(await currentImage()).archive])
     const kubelets = await Promise.all(plane.machines.map((one) => Kubelet.start(plane, one, store)))
     const chronik = (pod: string, command: string, input = '') =>
       plane.kubectl(['exec', '-i', pod, '--', 'chronik', ...command.split(' ')], input)
@@ -47,8 +47,8 @@ export const link: Scenario = {
   },
 }
 
-async function install(plane: Plane, release: string, values: string): Promise<void> {
-  const common = `image.repository=${repository},image.tag=${todaysTag},resources.requests.cpu=100m`
+async function install(plane: KubeTestCluster, release: string, values: string): Promise<void> {
+  const common = `image.repository=${repository},image.tag=${currentImageTag},resources.requests.cpu=100m`
   await plane.helm(['upgrade', '--install', release, chart, '--set', `${common},${values}`, '--wait'])
   // Helm waits for the pods, but kube-proxy routes the Service to them a moment later.
   let failure: unknown
@@ -59,7 +59,7 @@ async function install(plane: Plane, release: string, values: string): Promise<v
   await waitFor(() => `the Service ${release}: ${String(failure)}`, 60_000, listTopics, 500)
 }
 
-async function createSourceSecret(plane: Plane): Promise<void> {
+async function createSourceSecret(plane: KubeTestCluster): Promise<void> {
   const read = (secret: string, key: string) =>
     plane.kubectl(['get', 'secret', secret, `--template={{index .data "${key}" | base64decode}}`])
   const admin = await read('old-secrets', 'admin.properties')

@@ -6,7 +6,7 @@ import type { Installation } from './installation.ts'
 const limitMs = 240_000
 
 /** Waits until the node refuses to start on its empty disk, and returns the id of the data directory that the cluster expects. */
-export function lostDirectory(installation: Installation, name: string): Promise<string> {
+export function waitForLostDirectoryId(installation: Installation, name: string): Promise<string> {
   // Read both logs, because Kubernetes may have removed the exited container before the next one has logged the message.
   const logs = (...which: readonly string[]): Promise<string> =>
     installation.kubectl(['logs', name, ...which]).catch(() => '')

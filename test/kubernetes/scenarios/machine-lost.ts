@@ -4,12 +4,12 @@
 import { waitFor } from '../../../harness/wait.ts'
 import type { Kubelet } from '../kubelet/kubelet.ts'
 import type { NodeObject } from '../plane/objects.ts'
-import type { Plane } from '../plane/plane.ts'
+import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Pod } from './container-logs.ts'
-import { todaysImage } from './images.ts'
+import { currentImage } from './images.ts'
 import { Installation } from './installation.ts'
-import { lostDirectory } from './lost-directory.ts'
+import { waitForLostDirectoryId } from './lost-directory.ts'
 import { provideMachines } from './needs.ts'
 
 const limitMs = 240_000
@@ -24,7 +24,7 @@ export const machineLost: Scenario = {
   prepare: () => provideMachines(),
   async run(stage) {
     const storage = { className: 'attached' }
-    const installation = await Installation.begin(stage, [await todaysImage()], { storage })
+    const installation = await Installation.begin(stage, [await currentImage()], { storage })
     for (let round = 0; round < stage.repeat; round++) {
       const { pod, kubelet } = await victim(installation, round)
       const { name } = kubelet.machine
@@ -49,7 +49,7 @@ export const diskLost: Scenario = {
   plane,
   prepare: () => provideMachines(),
   async run(stage) {
-    const installation = await Installation.begin(stage, [await todaysImage()])
+    const installation = await Installation.begin(stage, [await currentImage()])
     const { pod, kubelet } = await victim(installation, 0)
     const { name } = pod.metadata
     await installation.shake('a machine lost with its disk', async () => {
@@ -58,7 +58,7 @@ export const diskLost: Scenario = {
       await stage.plane.kubectl(['delete', 'pvc', `data-${name}`, '--wait=false'])
       await stage.plane.kubectl(['delete', 'pod', name, '--force', '--grace-period=0'])
       await untilReplaced(installation, pod)
-      const directory = await lostDirectory(installation, name)
+      const directory = await waitForLostDirectoryId(installation, name)
       stage.say(`${name} asks for the directory ${directory}`)
       await installation.tell({ lostDirectories: [directory] })
       await installation.deletePods([name]) // skips the crash loop backoff
@@ -85,7 +85,7 @@ async function powerOff(kubelet: Kubelet): Promise<void> {
   await kubelet.stop()
 }
 
-async function untilLost({ api }: Plane, machine: string): Promise<void> {
+async function untilLost({ api }: KubeTestCluster, machine: string): Promise<void> {
   await waitFor(`${machine} to count as lost`, limitMs, async () => {
     const { status } = await api.get<NodeObject>(`/api/v1/nodes/${machine}`)
     const ready = status?.conditions?.find(({ type }) => type === 'Ready')

@@ -4,11 +4,11 @@ import { provide } from '../../../harness/install/provide.ts'
 import { provideImageTools } from '../../image/base.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { installContainerPrograms } from '../kubelet/install.ts'
-import { todaysImage, type PodImage } from './images.ts'
+import { currentImage, type PodImage } from './images.ts'
 
 /** Installs the container tools and builds the images. Returns undefined on success, or the reason for the failure. */
 export async function provideMachines(
-  images: readonly (() => Promise<PodImage>)[] = [todaysImage],
+  images: readonly (() => Promise<PodImage>)[] = [currentImage],
 ): Promise<string | undefined> {
   const why = (await provideImageTools()) ?? (await installContainerPrograms()) ?? (await provide('confluent'))
   if (why !== undefined) return why

@@ -3,7 +3,7 @@
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { release } from './installation.ts'
-import type { Shaking } from './shaking.ts'
+import type { DisruptionScenario } from './shaking.ts'
 
 const restartMsMax = 120_000
 /** The delays between two overlapping pod deletions. */
@@ -11,7 +11,7 @@ const gapsMs = [0, 500, 2_000] as const
 
 const all = permutations([0, 1, 2])
 
-export const orders: Shaking = {
+export const restartOrderScenario: DisruptionScenario = {
   name: 'orders',
   about: 'single pods are deleted in every order, also before the last one is back',
   async round(installation, number) {

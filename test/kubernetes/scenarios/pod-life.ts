@@ -1,22 +1,22 @@
 // Runs one round of several scenarios on a single cluster, because creating a cluster for each would take most of the time.
 
-import { allGone } from './all-gone.ts'
-import { firstReleaseImage, todaysImage } from './images.ts'
-import { orders } from './orders.ts'
-import { rolling } from './rolling.ts'
-import type { Shaking } from './shaking.ts'
-import { become } from './upgrade.ts'
+import { deleteAllPodsScenario } from './all-gone.ts'
+import { firstReleaseImage, currentImage } from './images.ts'
+import { restartOrderScenario } from './orders.ts'
+import { rollingRestartScenario } from './rolling.ts'
+import type { DisruptionScenario } from './shaking.ts'
+import { switchToImage } from './upgrade.ts'
 import { volumeLost } from './volume-lost.ts'
 
-const parts = [rolling, orders, allGone, volumeLost] as const
+const parts = [rollingRestartScenario, restartOrderScenario, deleteAllPodsScenario, volumeLost] as const
 
-export const podLife: Shaking = {
+export const podLifecycleScenario: DisruptionScenario = {
   name: 'pod-life',
   about: `an upgrade from 0.1.0, then a round of ${parts.map(({ name }) => name).join(', ')}`,
-  images: [firstReleaseImage, todaysImage],
+  images: [firstReleaseImage, currentImage],
   async round(installation, number) {
-    if (number > 0) await become(installation, firstReleaseImage)
-    await become(installation, todaysImage)
+    if (number > 0) await switchToImage(installation, firstReleaseImage)
+    await switchToImage(installation, currentImage)
     for (const part of parts) await part.round(installation, number)
   },
 }

@@ -1,8 +1,8 @@
 // Rolling restarts, the most common operation: one by `kubectl rollout restart`, and one by `helm upgrade`.
 
-import type { Shaking } from './shaking.ts'
+import type { DisruptionScenario } from './shaking.ts'
 
-export const rolling: Shaking = {
+export const rollingRestartScenario: DisruptionScenario = {
   name: 'rolling',
   about: 'kubectl rollout restart, then helm upgrade with another setting: no produce fails',
   async round(installation, number) {

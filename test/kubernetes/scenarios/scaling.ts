@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import type { ClusterStatus } from '../../../src/admin/cluster-status.ts'
-import { release02Image, todaysImage } from './images.ts'
+import { release02Image, currentImage } from './images.ts'
 import { type Installation, release, topic } from './installation.ts'
-import type { Shaking } from './shaking.ts'
-import { become } from './upgrade.ts'
+import type { DisruptionScenario } from './shaking.ts'
+import { switchToImage } from './upgrade.ts'
 
 /** Chart values that let pods share a machine, because there are only three. */
 export const sharedMachines = {
@@ -14,7 +14,7 @@ export const sharedMachines = {
   resources: { requests: { cpu: '100m', memory: '512Mi' } },
 }
 
-export const scaling: Shaking = {
+export const scaling: DisruptionScenario = {
   name: 'scaling',
   about: '1 → 3 → 5 → 3 → 5 nodes, then two pods are dropped without a removal: no produce fails',
   // Shorten the shutdown wait, because a removed pod that its partitions still need would keep serving for five minutes.
@@ -27,14 +27,14 @@ export const scaling: Shaking = {
   },
 }
 
-export const scalingAfterUpgrade: readonly Shaking[] = [1, 3, 5].map((nodes) => ({
+export const scalingAfterUpgrade: readonly DisruptionScenario[] = [1, 3, 5].map((nodes) => ({
   name: `upgrade-and-scale-${nodes}`,
   about: `version 0.2.0, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
-  images: [release02Image, todaysImage],
+  images: [release02Image, currentImage],
   values: { ...sharedMachines, nodes },
   async round(installation, number) {
     if (number === 0) {
-      await become(installation, todaysImage)
+      await switchToImage(installation, currentImage)
       await installation.chronik('cluster upgrade')
     }
     if ((await installation.pods()).length > 3) await shrink(installation, 3)

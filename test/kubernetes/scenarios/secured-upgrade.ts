@@ -2,27 +2,27 @@
 
 import assert from 'node:assert/strict'
 import { get } from 'node:https'
-import { whyMissing } from '../../../harness/released/checkout.ts'
+import { whyReleasesMissing } from '../../../harness/released/checkout.ts'
 import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
 import { releasedChart } from '../../helm/released-chart.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
-import type { Plane } from '../plane/plane.ts'
+import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { kubeNamespace } from './client-pod.ts'
-import { latestReleaseImage, repository, todaysImage, todaysTag } from './images.ts'
+import { latestReleaseImage, repository, currentImage, currentImageTag } from './images.ts'
 import { provideMachines } from './needs.ts'
 
 const release = 'chronik'
-const images = [latestReleaseImage, todaysImage]
+const images = [latestReleaseImage, currentImage]
 const WAIT = ['--wait', '--timeout=600s']
 
 export const securedUpgrade: Scenario = {
   name: 'secured-upgrade',
   about: `a secured cluster of ${LATEST_RELEASE.version} is upgraded, which closes /metrics, and rolled back`,
   plane: { kubelets: true },
-  prepare: async () => whyMissing() ?? provideMachines(images),
+  prepare: async () => whyReleasesMissing() ?? provideMachines(images),
   async run({ plane, say }) {
     const archives = await Promise.all(images.map(async (image) => (await image()).archive))
     const store = await imageStore(archives)
@@ -40,7 +40,7 @@ export const securedUpgrade: Scenario = {
     assert.equal((await scrape(plane)).status, 200)
     say(`${LATEST_RELEASE.version} runs, and serves /metrics to anyone`)
 
-    await install(chart, todaysTag)
+    await install(chart, currentImageTag)
     await chronik('produce orders', 'upgraded\n')
     assert.equal((await scrape(plane)).status, 401)
     const token = await secretOf(plane, 'secrets', 'http-token')
@@ -58,14 +58,14 @@ export const securedUpgrade: Scenario = {
   },
 }
 
-function secretOf(plane: Plane, secret: string, key: string): Promise<string> {
+function secretOf(plane: KubeTestCluster, secret: string, key: string): Promise<string> {
   const template = `--template={{index .data "${key}" | base64decode}}`
   return plane.kubectl(['get', 'secret', `${release}-${secret}`, template])
 }
 
 /** Scrapes like Prometheus with the ServiceMonitor: by pod address, with the service's name and the chart's CA for TLS. */
 async function scrape(
-  plane: Plane,
+  plane: KubeTestCluster,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly status: number | undefined; readonly text: string }> {
   const host = await plane.kubectl(['get', `pod/${release}-0`, '-o', 'jsonpath={.status.podIP}'])

@@ -1,11 +1,11 @@
 // The common form of a scenario: a cluster under load that gets the same disruption in each round.
 
 import type { Scenario } from '../scenario.ts'
-import { todaysImage, type PodImage } from './images.ts'
+import { currentImage, type PodImage } from './images.ts'
 import { Installation, type Values } from './installation.ts'
 import { provideMachines } from './needs.ts'
 
-export interface Shaking {
+export interface DisruptionScenario {
   readonly name: string
   /** One line for --list. */
   readonly about: string
@@ -18,8 +18,8 @@ export interface Shaking {
   round(installation: Installation, number: number): Promise<void>
 }
 
-export function scenarioOf(shaking: Shaking): Scenario {
-  const { name, about, images = [todaysImage], values, msAtMost = {} } = shaking
+export function scenarioOf(shaking: DisruptionScenario): Scenario {
+  const { name, about, images = [currentImage], values, msAtMost = {} } = shaking
   return {
     name,
     about,

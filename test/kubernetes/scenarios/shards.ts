@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict'
 import { grow, members, sharedMachines, shrink } from './scaling.ts'
-import type { Shaking } from './shaking.ts'
+import type { DisruptionScenario } from './shaking.ts'
 
-export const shards: Shaking = {
+export const shards: DisruptionScenario = {
   name: 'shards',
   about: 'from one shard per pod to two, then 3 → 4 → 3 → 4 pods: no produce fails',
   values: sharedMachines,

@@ -1,26 +1,26 @@
 // Upgrades a released build to the current one and downgrades it again, each with its own chart and image.
 
 import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
-import { firstReleaseImage, latestReleaseImage, repository, todaysImage, type PodImage } from './images.ts'
+import { firstReleaseImage, latestReleaseImage, repository, currentImage, type PodImage } from './images.ts'
 import type { Installation } from './installation.ts'
-import type { Shaking } from './shaking.ts'
+import type { DisruptionScenario } from './shaking.ts'
 
-const upgradeFrom = (name: string, version: string, image: () => Promise<PodImage>): Shaking => ({
+const upgradeFrom = (name: string, version: string, image: () => Promise<PodImage>): DisruptionScenario => ({
   name,
   about: `from ${version} to today’s build and back, by helm upgrade: no produce fails`,
-  images: [image, todaysImage],
+  images: [image, currentImage],
   async round(installation) {
-    await become(installation, todaysImage)
-    await become(installation, image)
+    await switchToImage(installation, currentImage)
+    await switchToImage(installation, image)
   },
 })
 
-export const upgrades: readonly Shaking[] = [
+export const upgrades: readonly DisruptionScenario[] = [
   upgradeFrom('upgrade', LATEST_RELEASE.version, latestReleaseImage),
   upgradeFrom('upgrade-from-0.1', '0.1.0', firstReleaseImage),
 ]
 
-export async function become(installation: Installation, image: () => Promise<PodImage>): Promise<void> {
+export async function switchToImage(installation: Installation, image: () => Promise<PodImage>): Promise<void> {
   const { tag } = await image()
   await installation.shake(`to the build ${tag}`, () => installation.change({ image: { repository, tag } }))
 }

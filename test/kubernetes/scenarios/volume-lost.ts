@@ -2,10 +2,10 @@
 // id (docs/operations/kubernetes.md, "A lost disk").
 
 import { release } from './installation.ts'
-import { lostDirectory } from './lost-directory.ts'
-import type { Shaking } from './shaking.ts'
+import { waitForLostDirectoryId } from './lost-directory.ts'
+import type { DisruptionScenario } from './shaking.ts'
 
-export const volumeLost: Shaking = {
+export const volumeLost: DisruptionScenario = {
   name: 'volume-lost',
   about: 'the volume of one node is deleted, and it begins on a new one as documented',
   async round(installation, number) {
@@ -13,7 +13,7 @@ export const volumeLost: Shaking = {
     await installation.shake('a volume lost', async () => {
       await installation.kubectl(['delete', 'pvc', `data-${pod}`, '--wait=false'])
       await installation.deletePods([pod])
-      const directory = await lostDirectory(installation, pod)
+      const directory = await waitForLostDirectoryId(installation, pod)
       await installation.tell({ lostDirectories: [directory] })
       await installation.deletePods([pod]) // skips the crash loop backoff
       const other = `${release}-${(number + 1) % 3}`

@@ -11,10 +11,10 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { commandLine } from '../../../harness/command-line.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
-import { optionsOf } from '../../../src/chaos/asked.ts'
+import { parseChaosOptions } from '../../../src/chaos/asked.ts'
 import type { Findings, LiveView } from '../../../src/chaos/report-data.ts'
 import { ChaosRun } from '../../../src/chaos/run.ts'
-import { Stopping } from '../../../src/chaos/stopping.ts'
+import { RunCancellation } from '../../../src/chaos/stopping.ts'
 import { plantedBugs, type PlantedBug } from './planted.ts'
 
 const TRIES = 4
@@ -38,12 +38,12 @@ async function withBug(bug: string, scenario: string, seed: number): Promise<Fin
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-bugs-'))
   const usual = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '2' }
   const port = values.port === undefined ? {} : { port: values.port }
-  const options = await optionsOf(scenario, { ...usual, ...port, seed: String(seed) })
+  const options = await parseChaosOptions(scenario, { ...usual, ...port, seed: String(seed) })
   const here = pathToFileURL(path.join(import.meta.dirname, 'plant.ts'))
   const main = path.join(import.meta.dirname, '../../../src/cli/main.ts')
   const program = [process.execPath, '--import', `${here.href}?${bug}`, main] as const
   try {
-    return await new ChaosRun({ ...options, directory, program }, nobody, new Stopping()).run()
+    return await new ChaosRun({ ...options, directory, program }, nobody, new RunCancellation()).run()
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }

@@ -7,7 +7,7 @@ import { REPLICATION_BUGS } from '../../sim/features/replication/bugs/all.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { replace, replaceGetter } from '../../sim/world/replace.ts'
 import { loseTail } from './lost-tail.ts'
-import { abortSomeCommits, listNoAborted } from './transaction-bugs.ts'
+import { abortSomeCommits, hideAbortedTransactions } from './transaction-bugs.ts'
 
 export interface PlantedBug {
   readonly name: string
@@ -47,7 +47,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'aborted-list-empty',
     what: 'a read_committed fetch response lists no aborted transactions',
     scenario: 'exactly-once',
-    plant: listNoAborted,
+    plant: hideAbortedTransactions,
   },
   {
     name: 'commit-aborts',

@@ -3,7 +3,7 @@
 import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 
-export function listNoAborted(): void {
+export function hideAbortedTransactions(): void {
   const format = fetch.response
   const encodeTo = format.encodeTo.bind(format)
   format.encodeTo = (writer, response, version) => {

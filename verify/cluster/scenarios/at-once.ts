@@ -4,8 +4,8 @@ import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, type Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Driver } from '../../../src/chaos/clients/driver.ts'
-import { over } from '../../../src/chaos/processes/over.ts'
+import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
 import type { Scenario } from '../scenario.ts'
 
 /** Longer than any outage here. */
@@ -29,7 +29,7 @@ export const allAtOnce: Scenario = {
   run: (bench) => underLoad(bench, killAll),
 }
 
-type Round = (bench: Bench, driver: Driver) => Promise<void>
+type Round = (bench: Bench, driver: LoadDriver) => Promise<void>
 
 async function underLoad(bench: Bench, round: Round): Promise<void> {
   await bench.open({ partitions: 3, replicationFactor: bench.options.nodes })
@@ -44,7 +44,7 @@ async function underLoad(bench: Bench, round: Round): Promise<void> {
   bench.requireAcknowledged('under load', driver.deliveries)
 }
 
-async function killMajority(bench: Bench, driver: Driver): Promise<void> {
+async function killMajority(bench: Bench, driver: LoadDriver): Promise<void> {
   const { cluster } = bench
   const many = Math.floor(cluster.ids.length / 2) + 1
   const victims = cluster.ids.toSorted(() => Math.random() - 0.5).slice(0, many)
@@ -56,16 +56,16 @@ async function killMajority(bench: Bench, driver: Driver): Promise<void> {
   await startAgain(bench, driver, victims)
 }
 
-async function killAll(bench: Bench, driver: Driver): Promise<void> {
+async function killAll(bench: Bench, driver: LoadDriver): Promise<void> {
   await Promise.all(bench.cluster.ids.map((id) => bench.cluster.kill(id)))
   await startAgain(bench, driver, bench.cluster.ids)
 }
 
-async function startAgain(bench: Bench, driver: Driver, ids: readonly number[]): Promise<void> {
+async function startAgain(bench: Bench, driver: LoadDriver, ids: readonly number[]): Promise<void> {
   const startedMs = nowMs()
   const starting = ids.map((id) => bench.cluster.start(id))
   const whole = bench.whole(RETURN_MS_MAX, ids)
-  void over(whole) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(whole) // a rejection surfaces when the promise is awaited
   const firstMs = await bench.probe(0, bench.cluster.ids, RETURN_MS_MAX)
   bench.figures.add('first acknowledgement of a client started with the nodes', firstMs)
   await Promise.all(starting)

@@ -5,8 +5,8 @@ import { describeDelivery } from '../../../harness/load/judged.ts'
 import { TOPIC, type Bench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import { Direct } from '../../../src/chaos/clients/direct.ts'
-import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
+import { SingleNodeClient } from '../../../src/chaos/clients/direct.ts'
+import type { Delivery, LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import { table } from '../../../harness/load/figures.ts'
 import type { Scenario } from '../scenario.ts'
 
@@ -41,7 +41,7 @@ export const cascade: Scenario = {
 
 const HEAD = ['phase', 'sent', 'acknowledged', 'failed', 'slowest ack, ms', 'slowest failure, ms']
 
-async function oneRound(bench: Bench, driver: Driver): Promise<Row[]> {
+async function oneRound(bench: Bench, driver: LoadDriver): Promise<Row[]> {
   const { cluster } = bench
   const all = cluster.ids.length
   const rows: Row[] = []
@@ -113,7 +113,7 @@ async function waitingRequests(bench: Bench, killed: number): Promise<() => Prom
   const direct = await Promise.all(
     left.map((id) => {
       const at = { host: '127.0.0.1', port: bench.cluster.kafkaPort(id) }
-      return Direct.open(bench.env, at, bench.recorder, TOPIC, bench.name('direct'))
+      return SingleNodeClient.open(bench.env, at, bench.recorder, TOPIC, bench.name('direct'))
     }),
   )
   return async () => {

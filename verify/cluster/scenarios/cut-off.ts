@@ -4,9 +4,9 @@
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, TOPIC, type Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import { Direct, type DirectAnswer } from '../../../src/chaos/clients/direct.ts'
-import type { Driver } from '../../../src/chaos/clients/driver.ts'
-import { over } from '../../../src/chaos/processes/over.ts'
+import { SingleNodeClient, type SingleNodeResult } from '../../../src/chaos/clients/direct.ts'
+import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITION = 0
@@ -49,7 +49,7 @@ const cuts: readonly Fault[] = [
   },
 ]
 
-export const pause: Scenario = {
+export const pausedLeader: Scenario = {
   name: 'pause',
   what: 'SIGSTOP the leader under load, SIGCONT later; repeated as often as --repeat says',
   holds: 'a new leader is elected; the old one acknowledges nothing and serves no stale data',
@@ -57,7 +57,7 @@ export const pause: Scenario = {
   run: (bench) => underLoad(bench, [paused]),
 }
 
-export const partition: Scenario = {
+export const networkPartition: Scenario = {
   name: 'partition',
   what: 'isolate the leader from the other nodes: both directions, outbound only, inbound only; repeated as often as --repeat says',
   holds: 'a new leader is elected; the old one acknowledges nothing and serves no stale data',
@@ -81,16 +81,16 @@ async function underLoad(bench: Bench, faults: readonly Fault[]): Promise<void> 
   bench.requireAcknowledged('under load', driver.deliveries)
 }
 
-async function once(bench: Bench, driver: Driver, fault: Fault): Promise<void> {
+async function once(bench: Bench, driver: LoadDriver, fault: Fault): Promise<void> {
   const { cluster, figures } = bench
   const old = bench.monitor.leader(PARTITION)
   const at = { host: '127.0.0.1', port: cluster.kafkaPort(old) }
-  const direct = await Direct.open(bench.env, at, bench.recorder, TOPIC, bench.name('direct'))
+  const direct = await SingleNodeClient.open(bench.env, at, bench.recorder, TOPIC, bench.name('direct'))
   const cutMs = nowMs()
   fault.begin(bench, old)
   // The probe bootstraps only from healthy nodes, because how soon a client abandons an unresponsive node is up to the client.
   const probing = bench.probe(PARTITION, others(bench, old))
-  void over(probing) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(probing) // a rejection surfaces when the promise is awaited
   const risen = await bench.monitor.when(
     `a leader other than ${old}, which is ${fault.name}`,
     cutMs,
@@ -126,7 +126,7 @@ async function once(bench: Bench, driver: Driver, fault: Fault): Promise<void> {
   )
 }
 
-function highestAcknowledged(driver: Driver): number {
+function highestAcknowledged(driver: LoadDriver): number {
   let highest = -1
   for (const { partition: which, outcome, offset } of driver.deliveries) {
     if (which === PARTITION && outcome === 'ok') highest = Math.max(highest, offset)
@@ -140,8 +140,8 @@ function judgeOld(
   old: number,
   fault: Fault,
   { known, healedMs }: { readonly known: number; readonly healedMs: number },
-  produced: readonly DirectAnswer[],
-  latest: DirectAnswer,
+  produced: readonly SingleNodeResult[],
+  latest: SingleNodeResult,
 ): void {
   for (const { error, atMs } of produced) {
     if (error === 'NONE' && atMs < healedMs) {

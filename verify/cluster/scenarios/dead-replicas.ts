@@ -29,7 +29,7 @@ export const loneReplica: Scenario = {
   },
 }
 
-export const refusals: Scenario = {
+export const deadReplicas: Scenario = {
   name: 'refusals',
   what: 'kill two of five nodes, with replication factor 3',
   holds:

@@ -11,8 +11,8 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
 import type { Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import { over } from '../../../src/chaos/processes/over.ts'
-import { clusterCommand, here } from '../restarting.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
+import { clusterCommand, CURRENT_EXECUTABLE } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITIONS = 3
@@ -79,7 +79,7 @@ export const idempotence: Scenario = {
 async function drainAndBack({ cluster, figures }: Bench, id: number): Promise<void> {
   for (const [what, ...words] of [['drained'], ['back', '--undo']] as const) {
     const startedMs = nowMs()
-    await clusterCommand(cluster, id, here, 'drain', String(id), ...words)
+    await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'drain', String(id), ...words)
     figures.add(`a node ${what}`, nowMs() - startedMs)
   }
 }
@@ -100,7 +100,7 @@ async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]):
   for (const disk of disks) disk.fill()
   // Small records still fit into the preallocated journal. This one does not, so the node notices the full disk.
   const sending = large.send({ topic: LARGE_TOPIC, partition: 0, key: null, value: LARGE_VALUE })
-  void over(sending) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(sending) // a rejection surfaces when the promise is awaited
   await untilFull(bench, ids)
   await sleep(FULL_MS)
   for (const disk of disks) disk.free()

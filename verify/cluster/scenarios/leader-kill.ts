@@ -4,8 +4,8 @@
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, type Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Driver } from '../../../src/chaos/clients/driver.ts'
-import { over } from '../../../src/chaos/processes/over.ts'
+import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITION = 0
@@ -32,13 +32,13 @@ export const leaderKill: Scenario = {
   },
 }
 
-async function killOnce(bench: Bench, driver: Driver): Promise<void> {
+async function killOnce(bench: Bench, driver: LoadDriver): Promise<void> {
   const { cluster, monitor, figures } = bench
   const killed = monitor.leader(PARTITION)
   const killedMs = nowMs()
   await cluster.kill(killed)
   const probing = bench.probe(PARTITION, cluster.up)
-  void over(probing) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(probing) // a rejection surfaces when the promise is awaited
   const elected = await monitor.when(
     `a leader other than ${killed}`,
     killedMs,

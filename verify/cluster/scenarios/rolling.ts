@@ -7,7 +7,7 @@ import type { Scenario } from '../scenario.ts'
 const TIMEOUT_MS = 60_000
 const DOWN_MS = 700
 
-export const rolling: Scenario = {
+export const rollingKill: Scenario = {
   name: 'rolling',
   what: 'kill and restart each node in turn, under load; repeated as often as --repeat says',
   holds: 'no produce fails',

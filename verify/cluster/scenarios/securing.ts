@@ -4,10 +4,10 @@
 import path from 'node:path'
 import { randomText } from '../../../src/env/node/random-text.ts'
 import { run, runOk } from '../../../src/chaos/processes/process.ts'
-import { ADMIN, CONFIG_FILE, nodeFiles, SECRET_FILE } from '../../../src/cli/secure/node-config.ts'
+import { ADMIN_USER, CONFIG_FILE, nodeFiles, SECRET_FILE } from '../../../src/cli/secure/node-config.ts'
 import { SecureDirectory } from '../../../src/cli/secure/secure-directory.ts'
 import { type Bench, TOPIC } from '../bench.ts'
-import { here, restart } from '../restarting.ts'
+import { CURRENT_EXECUTABLE, restart } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 
 const TIMEOUT_MS = 60_000
@@ -73,11 +73,11 @@ async function makeFiles(bench: Bench): Promise<Files> {
     }
     await made.addNode(nodeId, { hosts: [], days: 1 }, nodeFiles(node, shared))
   }
-  await made.writeClientFiles(ADMIN, {
+  await made.writeClientFiles(ADMIN_USER, {
     bootstrap: securedBootstrap(bench),
     protocol: 'SASL_SSL',
     authorities: made.authorityPath,
-    login: { user: ADMIN, password: shared.adminPassword },
+    login: { user: ADMIN_USER, password: shared.adminPassword },
   })
   // Each node keeps a plaintext listener for the harness.
   const closed = (id: number): readonly string[] => [
@@ -86,11 +86,11 @@ async function makeFiles(bench: Bench): Promise<Files> {
   ]
   return {
     directory: made.path,
-    admin: `${made.path}/${ADMIN}.properties`,
+    admin: `${made.path}/${ADMIN_USER}.properties`,
     open: (id) => ['--cluster-secret-file', `${made.nodePath(id)}/${SECRET_FILE}`],
     both: (id) => [
       ...closed(id),
-      ...['--set', `super.users=User:${ADMIN};User:ANONYMOUS`],
+      ...['--set', `super.users=User:${ADMIN_USER};User:ANONYMOUS`],
       ...['--set', 'http.encryption=offered', '--set', 'http.token.file='],
       ...['--set', 'chronik.cluster.encryption=preferred'],
     ],
@@ -114,17 +114,17 @@ async function addUser(
   { directory, admin }: Files,
 ): Promise<{ readonly bootstrap: string; readonly files: string }> {
   const rights = ['--allow', 'write', '--topic', TOPIC, '--client-files', directory]
-  await runOk(here, ['user', 'add', USER, ...rights, '--command-config', admin])
+  await runOk(CURRENT_EXECUTABLE, ['user', 'add', USER, ...rights, '--command-config', admin])
   return { bootstrap: securedBootstrap(bench), files: path.join(directory, USER) }
 }
 
 /** Checks that an unauthenticated client no longer has any access. */
 async function requireClosed(bench: Bench, { admin }: Files): Promise<void> {
   const list = ['topic', 'list', '--bootstrap']
-  const stranger = await run(here, [...list, bench.cluster.bootstrap()])
+  const stranger = await run(CURRENT_EXECUTABLE, [...list, bench.cluster.bootstrap()])
   if (stranger.stdout.toString().includes(TOPIC)) {
     bench.problem(`without a login the topic is still seen: ${stranger.stdout.toString()}`)
   }
-  const known = await runOk(here, [...list, securedBootstrap(bench), '--command-config', admin])
+  const known = await runOk(CURRENT_EXECUTABLE, [...list, securedBootstrap(bench), '--command-config', admin])
   if (!known.stdout.toString().includes(TOPIC)) bench.problem('the administrator sees no topic')
 }

@@ -4,7 +4,7 @@
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
+import type { Delivery, LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import { nextAcknowledgement, type Bench } from '../bench.ts'
 import type { Scenario } from '../scenario.ts'
 
@@ -14,7 +14,7 @@ const BACK_MS_MAX = 60_000
 const WAIT = ['--set', 'chronik.stop.wait.ms=15000']
 const DOWN_MS = 500
 
-export const toldToStop: Scenario = {
+export const controlledShutdown: Scenario = {
   name: 'told-to-stop',
   what:
     'set chronik.stop.wait.ms, then send SIGTERM to each node in turn, to two nodes at once, ' +
@@ -73,13 +73,13 @@ async function inSync({ cluster }: Bench, id: number): Promise<void> {
   })
 }
 
-function figureOfWaits({ figures }: Bench, { deliveries }: Driver, sinceMs: number): void {
+function figureOfWaits({ figures }: Bench, { deliveries }: LoadDriver, sinceMs: number): void {
   const answeredMs = ({ sentMs, settledMs = nowMs() }: Delivery): number => settledMs - sentMs
   const waits = deliveries.filter(({ sentMs }) => sentMs >= sinceMs).map(answeredMs)
   figures.add('longest wait for an acknowledgement, not all stopped', Math.max(...waits))
 }
 
-async function stopAll(bench: Bench, driver: Driver): Promise<void> {
+async function stopAll(bench: Bench, driver: LoadDriver): Promise<void> {
   const { cluster, figures, partitions } = bench
   const toldMs = nowMs()
   await Promise.all(cluster.ids.map((id) => cluster.stop(id)))

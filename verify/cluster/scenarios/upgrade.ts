@@ -6,13 +6,13 @@
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
-import { releasedBuild, whyMissing } from '../../../harness/released/checkout.ts'
+import { releasedBuild, whyReleasesMissing } from '../../../harness/released/checkout.ts'
 import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
 import type { Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
+import type { Delivery, LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import type { Group } from '../../../harness/load/group.ts'
-import { clusterCommand, here, restart, type Replacement } from '../restarting.ts'
+import { clusterCommand, CURRENT_EXECUTABLE, restart, type BuildChange } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 import { UpgradedClients } from './upgraded-clients.ts'
 
@@ -29,7 +29,7 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
     'version; after the upgrade, the old version refuses to open the data, and clients that are ' +
     'already connected can use transactions, the consumer protocol and share groups',
   nodes: [3, 5, 7],
-  missing: whyMissing,
+  missing: whyReleasesMissing,
   async run(bench) {
     const { cluster, options } = bench
     const released = path.join(releasedBuild(release), 'bin/chronik')
@@ -45,11 +45,11 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
     const alone = new Rounds('released build alone', bench, clients)
     const changing = new Rounds('between the builds', bench, clients)
     for (let i = 0; i < options.repeat; i++) {
-      if (i > 0) await changing.add({ from: here, to: released })
+      if (i > 0) await changing.add({ from: CURRENT_EXECUTABLE, to: released })
       for (const _ of ROUNDS_EACH) await alone.add({ from: released, to: released })
-      await changing.add({ from: released, to: here })
-      await changing.add({ from: here, to: released })
-      await changing.add({ from: released, to: here })
+      await changing.add({ from: released, to: CURRENT_EXECUTABLE })
+      await changing.add({ from: CURRENT_EXECUTABLE, to: released })
+      await changing.add({ from: released, to: CURRENT_EXECUTABLE })
     }
     try {
       if (release.level < KNOWN_LEVELS.max) await finalize(bench, released, upgraded)
@@ -77,7 +77,7 @@ async function finalize(bench: Bench, released: string, clients: UpgradedClients
   const { cluster } = bench
   const [id = 1] = cluster.ids
   await clients.beforeFinalizing()
-  await clusterCommand(cluster, id, here, 'upgrade')
+  await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'upgrade')
   const commit = await clients.afterFinalizing()
   await tryRollback(bench, id, released)
   await commit()
@@ -87,7 +87,7 @@ async function finalize(bench: Bench, released: string, clients: UpgradedClients
 /** Checks that the released build refuses the node's data directory, and that the current build still starts on it. */
 async function tryRollback(bench: Bench, id: number, released: string): Promise<void> {
   const { cluster } = bench
-  await clusterCommand(cluster, id, here, 'drain', String(id))
+  await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'drain', String(id))
   await cluster.stop(id)
   cluster.install(id, [released])
   const refusal = await cluster.start(id).then(
@@ -98,14 +98,14 @@ async function tryRollback(bench: Bench, id: number, released: string): Promise<
   if (said === undefined) bench.problem(`the released build on today's data: ${refusal}`)
   else bench.say(`the released build on today's data: ${said}`)
   await cluster.stop(id)
-  cluster.install(id, [here])
+  cluster.install(id, [CURRENT_EXECUTABLE])
   await cluster.start(id)
-  await clusterCommand(cluster, id, here, 'wait')
-  await clusterCommand(cluster, id, here, 'drain', String(id), '--undo')
+  await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'wait')
+  await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'drain', String(id), '--undo')
 }
 
 interface Clients {
-  readonly driver: Driver
+  readonly driver: LoadDriver
   readonly group: Group
 }
 
@@ -122,7 +122,7 @@ class Rounds {
     this.#clients = clients
   }
 
-  async add(replacement: Replacement): Promise<void> {
+  async add(replacement: BuildChange): Promise<void> {
     const { cluster, figures } = this.#bench
     const beganMs = nowMs()
     const killed = cluster.ids.at(-1 - (this.#spans.length % cluster.ids.length))
@@ -141,7 +141,7 @@ class Rounds {
    * released build rejects in-flight batches in a way that makes librdkafka bump its producer epoch and resend every batch whose
    * outcome it does not know.
    */
-  async #kill(id: number, { to }: Replacement): Promise<void> {
+  async #kill(id: number, { to }: BuildChange): Promise<void> {
     const { cluster, monitor, partitions } = this.#bench
     await waitFor('leaderships where they belong', TIMEOUT_MS, () => {
       const away = partitions.some((partition) => {

@@ -11,7 +11,11 @@ import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
 import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
-import { initialized, transact, workOn } from '../../../src/server/testing/transaction-script.ts'
+import {
+  initTransactionalProducer,
+  transact,
+  consumeFromShareGroup,
+} from '../../../src/server/testing/transaction-script.ts'
 import type { Release } from '../../../harness/released/releases.ts'
 import type { Bench } from '../bench.ts'
 
@@ -44,7 +48,7 @@ export class UpgradedClients {
   async beforeUpgrading(): Promise<void> {
     await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
     if (!this.#hadTransactions) return
-    const producer = await initialized(this.#own, 'version-2')
+    const producer = await initTransactionalProducer(this.#own, 'version-2')
     await transact(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
     await transact(producer, { topic: TOPIC, values: ['released'], end: 'commit' })
     producer.close()
@@ -58,7 +62,7 @@ export class UpgradedClients {
     await this.#kafkajs.connect()
     if (this.#hadTransactions) return
     try {
-      await initialized(this.#own, 'too-early', { timeoutMs: 5000 })
+      await initTransactionalProducer(this.#own, 'too-early', { timeoutMs: 5000 })
       this.#bench.problem('a transactional producer started before the upgrade was finalized')
     } catch (error) {
       if (!(error instanceof TransactionError)) throw error
@@ -69,7 +73,7 @@ export class UpgradedClients {
   /** Leaves a transaction open, and returns a function that commits it. */
   async afterFinalizing(): Promise<() => Promise<void>> {
     for (const protocol of [1, 2] as const) {
-      const producer = await initialized(this.#own, `version-${protocol}`, { protocol })
+      const producer = await initTransactionalProducer(this.#own, `version-${protocol}`, { protocol })
       await transact(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
       await transact(producer, { topic: TOPIC, values: [`version ${protocol}`], end: 'commit' })
       producer.close()
@@ -84,7 +88,7 @@ export class UpgradedClients {
       await transaction[end]()
     }
     this.#committed.push('kafkajs')
-    const producer = await initialized(this.#own, 'open')
+    const producer = await initTransactionalProducer(this.#own, 'open')
     await transact(producer, { topic: TOPIC, values: ['open'], end: 'open' })
     return async () => {
       await producer.commit()
@@ -114,7 +118,7 @@ export class UpgradedClients {
       { type: 'group', name: 'workers' },
       { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' },
     )
-    const worked = await workOn(this.#own, { groupId: 'workers', topics }, length)
+    const worked = await consumeFromShareGroup(this.#own, { groupId: 'workers', topics }, length)
     for (const [who, values] of [
       ['a consumer group', read],
       ['a share group', worked],

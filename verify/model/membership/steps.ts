@@ -15,14 +15,15 @@ function pairOf(configuration: string): string[] {
 }
 
 /** Each of `nodes` stores the log of `epoch` up to its start, or up to one of its records. */
-export const stored = (nodes: string, epoch: number, record = 0): Step[] =>
+export const storeSteps = (nodes: string, epoch: number, record = 0): Step[] =>
   nodes.split('').map((node) => step('Store', node, epoch, epoch, record))
 
 /** An election in the sequential model, where it is a single step. */
-export const elected = (leader: string, configuration: string): Step => step('Elect', leader, ...pairOf(configuration))
+export const electStep = (leader: string, configuration: string): Step =>
+  step('Elect', leader, ...pairOf(configuration))
 
 /** An election in the concurrent model, where each vote is a separate step. */
-export const won = (leader: string, term: number, by: string, configuration: string): Step[] => [
+export const voteAndWinSteps = (leader: string, term: number, by: string, configuration: string): Step[] => [
   ...by.split('').map((voter) => step('Vote', voter, leader, term)),
   step('Win', leader, ...pairOf(configuration)),
 ]

@@ -1,6 +1,6 @@
 // The bounds under which Membership.tla is checked, and the rules that are broken one at a time.
 
-import { elected, type Step, step, stored, won } from './steps.ts'
+import { electStep, type Step, step, storeSteps, voteAndWinSteps } from './steps.ts'
 
 export interface MembershipBounds {
   /** Voters and learners, a letter each. */
@@ -33,9 +33,9 @@ const five: MembershipBounds = { ...four, nodes: 'abcde' }
 const concurrent: MembershipBounds = { ...four, concurrent: true }
 
 /** A script in which epoch 1 has a committed joint configuration that node b lacks. */
-const joint = [...won('a', 1, 'b', 'abc>abd'), ...stored('acd', 1)]
+const joint = [...voteAndWinSteps('a', 1, 'b', 'abc>abd'), ...storeSteps('acd', 1)]
 /** Continues `joint`: epoch 2 is committed without node c. */
-const removed = [...joint, ...won('a', 2, 'cd', 'abd'), ...stored('ad', 2)]
+const removed = [...joint, ...voteAndWinSteps('a', 2, 'cd', 'abd'), ...storeSteps('ad', 2)]
 
 export const soundMembershipBounds: readonly MembershipBounds[] = [
   { ...four, epochs: 3 },
@@ -55,18 +55,18 @@ export const largeMembershipBounds: readonly MembershipBounds[] = [
 
 /** In the sequential model, node c is replaced by d in epochs 1 and 2, and is added again in epoch 3. */
 const readded = [
-  ...[elected('a', 'abc>abd'), ...stored('abc', 1), elected('a', 'abd'), ...stored('abd', 2)],
-  ...[elected('a', 'abd>abc'), ...stored('abd', 3), elected('a', 'abc')],
+  ...[electStep('a', 'abc>abd'), ...storeSteps('abc', 1), electStep('a', 'abd'), ...storeSteps('abd', 2)],
+  ...[electStep('a', 'abd>abc'), ...storeSteps('abd', 3), electStep('a', 'abc')],
 ]
 
 /** In a joint epoch of five voters, node b votes for `candidate`, loses that vote, and is healed without contacting it. */
 function healedWithout(candidate: 'e' | 'f'): MembershipBounds {
   const asked = candidate === 'e' ? 'cdf' : 'cde'
   const script = [
-    ...[...won('a', 1, 'bc', 'abcde>abcdf'), ...stored('acdef', 1), step('Commit', 1, 0)],
+    ...[...voteAndWinSteps('a', 1, 'bc', 'abcde>abcdf'), ...storeSteps('acdef', 1), step('Commit', 1, 0)],
     ...[step('Vote', 'b', candidate, 2), step('Damage', 'b'), step('Meet', 1, 'b')],
     ...asked.split('').map((voter) => step('Confirm', 1, 'b', voter)),
-    ...[...stored('b', 1), step('Heal', 1, 'b'), step('Produce', 1), ...stored('abc', 1, 1)],
+    ...[...storeSteps('b', 1), step('Heal', 1, 'b'), step('Produce', 1), ...storeSteps('abc', 1, 1)],
   ]
   const six = { nodes: 'abcdef', initial: 'abcde', targetSizes: [5] }
   return { ...concurrent, ...six, epochs: 2, records: 1, damages: 1, script }
@@ -83,12 +83,12 @@ const blocks = variant('Electable')
 
 /** Sequential searches that begin with a change from abc to abd. */
 const changing = (epochs: number, ...steps: Step[][]): MembershipBounds => {
-  return { ...four, epochs, script: [elected('a', 'abc>abd'), ...steps.flat()] }
+  return { ...four, epochs, script: [electStep('a', 'abc>abd'), ...steps.flat()] }
 }
-const jointWithRecord = { ...changing(3, [step('Produce', 1)], stored('a', 1, 1), stored('bd', 1)), records: 1 }
-const finalOnlyOnD = changing(4, stored('ab', 1), [elected('a', 'abd')], stored('d', 2))
+const jointWithRecord = { ...changing(3, [step('Produce', 1)], storeSteps('a', 1, 1), storeSteps('bd', 1)), records: 1 }
+const finalOnlyOnD = changing(4, storeSteps('ab', 1), [electStep('a', 'abd')], storeSteps('d', 2))
 const changedWith = (holders: string): MembershipBounds =>
-  changing(3, stored(holders, 1), [elected('a', 'abd')], stored('ad', 2))
+  changing(3, storeSteps(holders, 1), [electStep('a', 'abd')], storeSteps('ad', 2))
 const two = { ...four, epochs: 2 }
 
 export const membershipVariants: readonly MembershipVariant[] = [
@@ -102,22 +102,22 @@ export const membershipVariants: readonly MembershipVariant[] = [
     'a replica whose log start has passed the last epoch start uses the initial voters',
     jointWithRecord,
   ),
-  loses('elected-by-old-set', 'a majority of the old voters elects in a joint epoch', changing(3, stored('ab', 1))),
-  loses('elected-by-new-set', 'a majority of the new voters elects in a joint epoch', changing(3, stored('d', 1))),
+  loses('elected-by-old-set', 'a majority of the old voters elects in a joint epoch', changing(3, storeSteps('ab', 1))),
+  loses('elected-by-new-set', 'a majority of the new voters elects in a joint epoch', changing(3, storeSteps('d', 1))),
   loses('elected-by-union', 'a majority of both sets taken together elects', {
     ...five,
     epochs: 3,
-    script: [elected('b', 'abc>cde'), ...stored('e', 1), elected('c', 'abc')],
+    script: [electStep('b', 'abc>cde'), ...storeSteps('e', 1), electStep('c', 'abc')],
   }),
   loses('committed-by-old-set', 'a majority of the old voters commits in a joint epoch', {
     ...finalOnlyOnD,
-    script: [...finalOnlyOnD.script!, elected('a', 'abc>abd')],
+    script: [...finalOnlyOnD.script!, electStep('a', 'abc>abd')],
   }),
   loses('committed-by-new-set', 'a majority of the new voters commits in a joint epoch', two),
   loses('committed-by-union', 'a majority of both sets taken together commits', {
     ...five,
     epochs: 2,
-    script: [elected('a', 'abc>ade')],
+    script: [electStep('a', 'abc>ade')],
   }),
   loses('learner-counts-itself', 'a replica that is in neither set campaigns and counts its own vote', two),
   blocks('only-members-vote', 'a replica votes only if its own configuration names it', two),
@@ -126,26 +126,26 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 2,
     damages: 1,
     script: [
-      ...[...won('b', 1, 'c', 'abc'), ...stored('abc', 1), step('Commit', 1, 0), ...stored('d', 1)],
+      ...[...voteAndWinSteps('b', 1, 'c', 'abc'), ...storeSteps('abc', 1), step('Commit', 1, 0), ...storeSteps('d', 1)],
       ...[step('Vote', 'c', 'd', 2), step('Damage', 'c'), step('Meet', 1, 'c')],
-      ...[step('Confirm', 1, 'c', 'a'), ...stored('c', 1), step('Heal', 1, 'c')],
+      ...[step('Confirm', 1, 'c', 'a'), ...storeSteps('c', 1), step('Heal', 1, 'c')],
     ],
   }),
   loses('no-joint-epoch', 'the new voters directly follow the old ones', two),
   blocks(
     'change-before-epoch-commits',
     'a change begins before the last epoch start is committed',
-    changing(3, stored('a', 1), [elected('b', 'abc')]),
+    changing(3, storeSteps('a', 1), [electStep('b', 'abc')]),
   ),
   loses(
     'finish-before-joint-commits',
     'the new voters take over before a joint epoch start is committed, as when offsets are compared',
-    changing(3, stored('d', 1)),
+    changing(3, storeSteps('d', 1)),
   ),
   loses('earlier-equal-pair-counts', 'the joint epoch of an earlier, equal change counts as committed', {
     ...four,
     epochs: 7,
-    script: [...readded, ...stored('abc', 4), elected('a', 'abc>abd'), ...stored('a', 5)],
+    script: [...readded, ...storeSteps('abc', 4), electStep('a', 'abc>abd'), ...storeSteps('a', 5)],
   }),
   loses('joint-goes-back', 'a change is cancelled by going back from the joint epoch to the old voters', finalOnlyOnD),
   blocks('removed-voter-finishes', 'a leader that is not among the new voters begins their epoch', two),
@@ -174,8 +174,8 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 3,
     deletes: true,
     script: [
-      ...[...won('a', 1, 'b', 'abc'), ...won('b', 2, 'c', 'abc>abd'), ...stored('bcd', 2)],
-      ...[...won('b', 3, 'cd', 'abd'), ...stored('bd', 3)],
+      ...[...voteAndWinSteps('a', 1, 'b', 'abc'), ...voteAndWinSteps('b', 2, 'c', 'abc>abd'), ...storeSteps('bcd', 2)],
+      ...[...voteAndWinSteps('b', 3, 'cd', 'abd'), ...storeSteps('bd', 3)],
     ],
   }),
   splits('tombstone-without-vote', 'a deleted replica that is created again may vote in its last term', {
@@ -183,8 +183,8 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 5,
     deletes: true,
     script: [
-      ...[...removed, ...won('a', 3, 'd', 'abd>abc'), ...stored('abd', 3)],
-      ...[...won('a', 4, 'b', 'abc'), ...stored('ab', 4), ...won('a', 5, 'c', 'abc')],
+      ...[...removed, ...voteAndWinSteps('a', 3, 'd', 'abd>abc'), ...storeSteps('abd', 3)],
+      ...[...voteAndWinSteps('a', 4, 'b', 'abc'), ...storeSteps('ab', 4), ...voteAndWinSteps('a', 5, 'c', 'abc')],
     ],
   }),
   loses(

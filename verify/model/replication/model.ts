@@ -2,14 +2,14 @@
 
 import type { Check, Model } from '../model.ts'
 import { describeTrace } from './trace.ts'
-import { type Bounds, depthMax, largeScopes, soundScopes, type Step, variants } from './variants.ts'
+import { type Bounds, randomDepthMax, largeScopes, soundScopes, type Step, variants } from './variants.ts'
 
 export const replicationModel: Model = {
   name: 'replication',
   sound: (large) =>
     (large ? largeScopes : soundScopes).map(({ bounds, random }) => ({
       ...check('sound', bounds, []),
-      random: random === undefined ? undefined : { behaviours: random, depth: depthMax },
+      random: random === undefined ? undefined : { behaviours: random, depth: randomDepthMax },
     })),
   variants: variants.map(({ name, law, breaks, bounds, script }) => ({
     ...check(name, bounds, script),

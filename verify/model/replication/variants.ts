@@ -33,11 +33,11 @@ const small: Bounds = { voters: 3, epochs: 2, records: 1, unsynced: 2, damages: 
 /** Bounds within which the sound rules are checked. */
 export interface Scope {
   readonly bounds: Bounds
-  /** If set, TLC samples this many random behaviours of up to `depthMax` steps, with a fixed seed, instead of searching all. */
+  /** If set, TLC samples this many random behaviours of up to `randomDepthMax` steps, with a fixed seed, instead of searching all. */
   readonly random?: number
 }
 
-export const depthMax = 50
+export const randomDepthMax = 50
 
 /** Checked on every run. */
 export const soundScopes: readonly Scope[] = [

@@ -6,7 +6,7 @@ import type { Timers } from '../../../src/env/env.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { Rpc } from '../../../src/peers/rpc.ts'
 import type { RaftGroup } from '../../../src/replication/group/group.ts'
-import { Healing } from '../../../src/replication/loss/healing.ts'
+import { ReplicaRepairer } from '../../../src/replication/loss/healing.ts'
 import { LeaderTransfers, type TransferNode } from '../../../src/replication/leader/leader-transfers.ts'
 import { LossAcceptance } from '../../../src/replication/loss/loss-acceptance.ts'
 import type { CallMethod } from '../../../src/peers/methods.ts'
@@ -149,7 +149,7 @@ const healings: Conversation = {
           },
         }
         const options = { env: { timers: hurried() }, calls: counted, handOver: () => undefined }
-        new Healing({ ...options, groupOf: () => replica(sick) }).heal(replica(sick))
+        new ReplicaRepairer({ ...options, groupOf: () => replica(sick) }).heal(replica(sick))
       })
     }
     return learned
@@ -173,7 +173,7 @@ const healings: Conversation = {
         },
       })
     const options = { env: { timers: hurried() }, calls, handOver: () => undefined }
-    void new Healing({ ...options, groupOf })
+    void new ReplicaRepairer({ ...options, groupOf })
   },
   heard: [
     ['patched', damage.from, damage.to],

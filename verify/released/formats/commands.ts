@@ -2,11 +2,11 @@
 
 import { asNodeId } from '../../../src/base/brand.ts'
 import {
-  type CommandAnswer,
+  type CommandResponse,
   type CommandCall,
-  decodeAnswer,
+  decodeCommandResponse,
   decodeCall,
-  encodeAnswer,
+  encodeCommandResponse,
   encodeCall,
 } from '../../../src/controller/call-codec.ts'
 import type { ArgsOf, CommandName, ResultOf } from '../../../src/controller/command-table.ts'
@@ -104,11 +104,11 @@ const call = format<CommandCall>({
   read: decodeCall,
 })
 
-const answer = format<CommandAnswer>({
+const answer = format<CommandResponse>({
   name: "the controller's answer",
   values: Object.values(commands).map(([, result]) => ({ result, offset: LARGE })),
-  write: encodeAnswer,
-  read: decodeAnswer,
+  write: encodeCommandResponse,
+  read: decodeCommandResponse,
 })
 
 export const controllerCalls: readonly Format[] = [call, answer]

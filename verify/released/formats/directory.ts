@@ -3,20 +3,25 @@
 import { asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import type { Env } from '../../../src/env/env.ts'
 import { fillerBatch } from '../../../src/records/filler.ts'
-import { readWholeFile, writeFileWhole } from '../../../src/storage/files.ts'
+import { readWholeFile, writeFileAtomically } from '../../../src/storage/files.ts'
 import { formatEmpty } from '../../../src/storage/directory/format.ts'
 import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts'
 import { openStore } from '../../../src/storage/open-store.ts'
 import { REPLACED_FILE, ReplacedDirectories } from '../../../src/storage/directory/replaced-directories.ts'
 import type { SegmentInfo, StoredLog } from '../../../src/storage/store.ts'
-import { beginAnew, beginAsSuspect, isSuspect, SUSPECT_FILE } from '../../../src/storage/recovery/suspicion.ts'
+import {
+  resetAsSuspect,
+  markDirectorySuspect,
+  isSuspect,
+  SUSPECT_FILE,
+} from '../../../src/storage/recovery/suspicion.ts'
 import { SMALL_LOG, SMALL_STORE } from '../../../src/storage/testing/batches.ts'
-import { append, DIRECTORY, position, World } from '../../../src/storage/testing/world.ts'
+import { append, DIRECTORY, position, StoreTestMachine } from '../../../src/storage/testing/world.ts'
 import { type Format, format } from './format.ts'
 
 /** Runs `work`, and returns the content of the file that it wrote. */
-async function fileOf(name: string, work: (world: World) => Promise<unknown>): Promise<Uint8Array> {
-  const world = new World()
+async function fileOf(name: string, work: (world: StoreTestMachine) => Promise<unknown>): Promise<Uint8Array> {
+  const world = new StoreTestMachine()
   await world.do(world.env.disk.makeDirectory(DIRECTORY))
   await work(world)
   return world.do(readWholeFile(world.env.disk, `${DIRECTORY}/${name}`))
@@ -24,9 +29,9 @@ async function fileOf(name: string, work: (world: World) => Promise<unknown>): P
 
 /** Writes the file, and returns the result of running `work` on it. */
 async function withFile<T>(name: string, bytes: Uint8Array, work: (env: Env) => Promise<T>): Promise<T> {
-  const world = new World()
+  const world = new StoreTestMachine()
   await world.do(world.env.disk.makeDirectory(DIRECTORY))
-  await world.do(writeFileWhole(world.env.disk, DIRECTORY, name, bytes))
+  await world.do(writeFileAtomically(world.env.disk, DIRECTORY, name, bytes))
   return world.do(work(world.env))
 }
 
@@ -69,10 +74,10 @@ const suspect = format<'begun' | 'setting-aside'>({
   values: ['begun', 'setting-aside'],
   write: (stage) =>
     fileOf(SUSPECT_FILE, async (world) => {
-      if (stage === 'begun') return world.do(beginAsSuspect(world.env, DIRECTORY))
+      if (stage === 'begun') return world.do(markDirectorySuspect(world.env, DIRECTORY))
       // Block the renames, so that no data is moved aside.
       world.disk.holds = ({ operation, path }) => operation === 'rename' && !path.endsWith(SUSPECT_FILE)
-      void beginAnew(world.env, DIRECTORY, 'some damage')
+      void resetAsSuspect(world.env, DIRECTORY, 'some damage')
       return world.pass(1_000)
     }),
   read: (bytes) => withFile(SUSPECT_FILE, bytes, (env) => isSuspect(env, DIRECTORY)),

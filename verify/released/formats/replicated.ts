@@ -1,7 +1,12 @@
 // The formats in and beside replicated logs: metadata, committed offsets and groups, producer state, and voter sets.
 
 import { asLeaderEpoch, asNodeId, asOffset } from '../../../src/base/brand.ts'
-import { generationOf, isSuccessor, successorOf, voterOf } from '../../../src/base/directory-id.ts'
+import {
+  directoryGeneration,
+  isSuccessorDirectoryId,
+  successorDirectoryId,
+  originalDirectoryId,
+} from '../../../src/base/directory-id.ts'
 import {
   type BrokerImage,
   directoryOf,
@@ -240,11 +245,11 @@ const names = format<string>({
   write: (name) => {
     const topic = stateAfter([{ ...metadataRecords.topic[0]!, name }]).topics.get(name)!
     const logs = [METADATA_LOG_ID, METADATA_LOG_DIRECTORY, logIdOf(topic, 1), directoryOf(topic, 1)]
-    return Buffer.from([...logs, groupPartition(name, 50), successorOf('F5cW+1.q0Xe', 'x')].join())
+    return Buffer.from([...logs, groupPartition(name, 50), successorDirectoryId('F5cW+1.q0Xe', 'x')].join())
   },
   read: (bytes) => {
     const [, , , , , successor = ''] = Buffer.from(bytes).toString().split(',')
-    return [voterOf(successor), generationOf(successor), isSuccessor(successor, 'x')]
+    return [originalDirectoryId(successor), directoryGeneration(successor), isSuccessorDirectoryId(successor, 'x')]
   },
   means: () => ['F5cW', 2, true],
 })

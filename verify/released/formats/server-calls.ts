@@ -5,9 +5,9 @@ import { EventLog } from '../../../src/admin/watch/event-log.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
 import type { Rpc } from '../../../src/peers/rpc.ts'
 import { encodeDescriptor } from '../../../src/replication/group/descriptor.ts'
-import { LostGroups, type LostGroupsOptions } from '../../../src/replication/loss/lost-groups.ts'
+import { LostGroupDetector, type LostGroupDetectorOptions } from '../../../src/replication/loss/lost-groups.ts'
 import { EndOffsets, type EndOffsetsOptions } from '../../../src/admin/metrics/end-offsets.ts'
-import { Watching, type WatchingOptions } from '../../../src/admin/watch/watching.ts'
+import { NodeMonitoring, type NodeMonitoringOptions } from '../../../src/admin/watch/watching.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { StoredLog } from '../../../src/storage/store.ts'
 import type { Conversation } from './calls.ts'
@@ -52,7 +52,7 @@ const lostGroups: Conversation = {
     const voters = [one, two].map((nodeId) => ({ nodeId, directoryId: 'x' }))
     const descriptor = encodeDescriptor({ voters: [...voters, { nodeId: three, directoryId: 'y' }] })
     const suspects = ['lost', 'whole elsewhere'].map((id) => ({ id: asLogId(id), descriptor }))
-    const asking = new LostGroups({ nodeId: one, calls } as unknown as LostGroupsOptions)
+    const asking = new LostGroupDetector({ nodeId: one, calls } as unknown as LostGroupDetectorOptions)
     return asking.among(suspects as unknown as readonly StoredLog[])
   },
   serve: (calls, hear) => {
@@ -60,7 +60,7 @@ const lostGroups: Conversation = {
       hear(id)
       return { hardState: { suspect: id === 'lost' } }
     }
-    void new LostGroups({ nodeId: two, calls, store: { get } } as unknown as LostGroupsOptions)
+    void new LostGroupDetector({ nodeId: two, calls, store: { get } } as unknown as LostGroupDetectorOptions)
   },
   heard: ['lost', 'whole elsewhere', 'lost', 'whole elsewhere'],
   learned: new Set(['lost']),
@@ -95,7 +95,7 @@ async function watchingNode(nodeId: number, calls: Rpc) {
   const events = new EventLog(time)
   const log = events.watch(createLogger({ level: 'silent' }))
   const disk = { freeBytes: () => Promise.resolve(LARGE), sizeBytes: () => Promise.resolve(LARGE) }
-  const node = new Watching({
+  const node = new NodeMonitoring({
     nodeId,
     calls,
     events,
@@ -103,7 +103,7 @@ async function watchingNode(nodeId: number, calls: Rpc) {
     env: { clock: time, timers: time, disk, log },
     metrics: { sum: () => LARGE, series: () => [{ value: LARGE }], observations: () => undefined },
     admin: { view: () => ({ nodes: [one, two].map((id) => ({ nodeId: id, up: true })) }) },
-  } as unknown as WatchingOptions)
+  } as unknown as NodeMonitoringOptions)
   log.warn('a disk is slow', { event: 'disk', directory: '/data', bytes: LARGE, full: false })
   log.info('something else')
   await time.advance(PASSED_MS)

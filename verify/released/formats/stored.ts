@@ -9,17 +9,17 @@ import { recordsOf } from '../../../src/records/read.ts'
 import { ByteReader, ByteWriter } from '../../../src/storage/byte-io.ts'
 import { decodeCheckpoint, encodeCheckpoint } from '../../../src/storage/journal/checkpoint.ts'
 import {
-  decodeFrameHead,
-  decodeSlotHead,
-  encodeFrameHead,
-  encodeSlotHead,
+  decodeJournalFrameHeader,
+  decodeSlotHeader,
+  encodeJournalFrameHeader,
+  encodeSlotHeader,
   frameCrc,
-  type FrameHead,
-  type SlotHead,
+  type JournalFrameHeader,
+  type SlotHeader,
 } from '../../../src/storage/journal/journal-frame.ts'
 import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal/journal-record.ts'
 import { NodeState } from '../../../src/storage/journal/node-state.ts'
-import type { JournalPlace, Piece } from '../../../src/storage/cache/piece.ts'
+import type { JournalLocation, Piece } from '../../../src/storage/cache/piece.ts'
 import { SegmentIndex } from '../../../src/storage/indexes/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/log/snapshots.ts'
 import { type Format, format } from './format.ts'
@@ -92,21 +92,21 @@ const journalRecords: {
   tombstone: [],
 }
 
-const slotHead = format<SlotHead>({
+const slotHead = format<SlotHeader>({
   name: 'head of a journal file',
   values: [{ generation, sequence: LARGE, capacity: LARGE + 1, firstLsn: LARGE + 2 }],
-  write: encodeSlotHead,
-  read: decodeSlotHead,
+  write: encodeSlotHeader,
+  read: decodeSlotHeader,
 })
 
 const META = Uint8Array.of(3, 1, 4, 1, 5)
 
-const frameHead = format<Omit<FrameHead, 'crc' | 'metaBytes'>>({
+const frameHead = format<Omit<JournalFrameHeader, 'crc' | 'metaBytes'>>({
   name: 'head of a journal frame',
   values: [{ dataBytes: 0xffff_0000, records: 3, generation, lsn: LARGE, previousCrc: 5 }],
-  write: (head) => Buffer.concat([encodeFrameHead(head, META).bytes, META]),
+  write: (head) => Buffer.concat([encodeJournalFrameHeader(head, META).bytes, META]),
   read: (bytes) => {
-    const head = decodeFrameHead(bytes, 0)
+    const head = decodeJournalFrameHeader(bytes, 0)
     if (head?.crc !== frameCrc(bytes, 0, head!)) return 'a wrong CRC'
     const { crc: _, metaBytes: _length, ...rest } = head
     return rest
@@ -190,7 +190,7 @@ function stateAfter(records: readonly JournalRecord[]): NodeState {
   return state
 }
 
-function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalPlace } }): unknown {
+function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalLocation } }): unknown {
   const { base, end, bytes, maxTimestampMs, sequence, position, blobBytes, blobCrc } = piece
   const place = piece.blob?.place ?? { sequence, position, bytes: blobBytes, crc: blobCrc }
   return { base, end, bytes, maxTimestampMs, place }

@@ -2,7 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
-import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from '../../../src/controller/call-codec.ts'
+import {
+  decodeCommandResponse,
+  decodeCall,
+  encodeCommandResponse,
+  encodeCall,
+} from '../../../src/controller/call-codec.ts'
 import { type CommandName, COMMANDS } from '../../../src/controller/command-table.ts'
 import { DONE, failed } from '../../../src/controller/commands.ts'
 import type { MemberChange } from '../../../src/controller/members/member-commands.ts'
@@ -162,7 +167,7 @@ function sampleOf(name: CommandName, some: readonly Exchange<CommandName>[]): Sa
       assertChecked(COMMANDS[name].result, result)
       return [
         roundTrip({ name, args }, encodeCall, decodeCall),
-        roundTrip({ result, offset: LARGE }, encodeAnswer, decodeAnswer),
+        roundTrip({ result, offset: LARGE }, encodeCommandResponse, decodeCommandResponse),
       ]
     })
 }

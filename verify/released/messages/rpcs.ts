@@ -24,7 +24,7 @@ import { newStateCommand, SHARE_STATE_RPC, StateCommandKind } from '../../../src
 import { INQUIRY_RPC, JOIN_RPC, MARKER_RPC, ORPHAN_CHECK_RPC } from '../../../src/transactions/rpc/messages.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
-import { talk } from '../talk.ts'
+import { runConversation } from '../talk.ts'
 import { roundTrip, type Sample } from './sample.ts'
 
 type MethodName = keyof typeof CallMethod
@@ -110,7 +110,7 @@ const callIdOf = (frame: Buffer): number => frame.readUInt32BE(1)
 function framesOf(which: number, name: MethodName): Sample {
   return async () => {
     const { heard, learned } = today.conversations[which]!
-    const { said, ...understood } = await talk(today, today, which)
+    const { said, ...understood } = await runConversation(today, today, which)
     assert.deepEqual(plain(understood), plain({ heard, learned }))
     const frames = said.map((frame) => Buffer.from(frame))
     const isCall = (frame: Buffer): boolean =>

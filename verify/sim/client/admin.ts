@@ -9,7 +9,7 @@ export const TOPIC_RESOURCE = 2
 export const GROUP_RESOURCE = 32
 
 /** Adds partitions either during the faults, or after them, when no other change would trigger a rebalance. */
-export async function grow(client: Client, name: string, count: number): Promise<void> {
+export async function addPartitionsLater(client: Client, name: string, count: number): Promise<void> {
   await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
   for (;;) {
     const { outcome, isRetriable } = await client.call(createPartitions, {

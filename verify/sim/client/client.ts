@@ -13,17 +13,21 @@ import { findCoordinator } from '../../../src/protocol/messages/find-coordinator
 import { NODE_PORT, nodeHost } from '../cluster/node.ts'
 import type { World } from '../world/world.ts'
 
-export interface Place {
+export interface SimTopicPartition {
   readonly topic: string
   readonly partition: number
 }
-export const nameOf = ({ topic, partition }: Place): string => `${topic}-${partition}`
+export const nameOf = ({ topic, partition }: SimTopicPartition): string => `${topic}-${partition}`
 
 /** A partition's leader, a coordinator, or a node by its id. */
-export type Target = Place | { readonly group: string } | { readonly transactionalId: string } | number
+export type RequestTarget =
+  | SimTopicPartition
+  | { readonly group: string }
+  | { readonly transactionalId: string }
+  | number
 
 export interface Call<Input, Response> {
-  readonly to: Target
+  readonly to: RequestTarget
   readonly version: number
   readonly body: Input
   readonly errorOf: (response: Response) => number
@@ -128,7 +132,7 @@ export class Client {
   }
 
   /** Returns the id of the node that serves the target, from the cache or a lookup. Undefined if the lookup fails. */
-  async locate(target: Target): Promise<number | undefined> {
+  async locate(target: RequestTarget): Promise<number | undefined> {
     if (typeof target === 'number') return target
     const key = keyOf(target)
     const nodeId = this.#routes.get(key) ?? (await this.#lookUp(target))
@@ -136,11 +140,11 @@ export class Client {
     return nodeId
   }
 
-  forget(target: Target): void {
+  forget(target: RequestTarget): void {
     if (typeof target !== 'number') this.#routes.delete(keyOf(target))
   }
 
-  async #lookUp(target: Exclude<Target, number>): Promise<number | undefined> {
+  async #lookUp(target: Exclude<RequestTarget, number>): Promise<number | undefined> {
     if ('topic' in target) {
       await unlessTransient(this.cluster.refresh([target.topic]))
       return this.cluster.leaderOf(target.topic, target.partition)?.node.id
@@ -179,7 +183,7 @@ export class Client {
 
 const addressOf = (nodeId: number) => ({ host: nodeHost(nodeId), port: NODE_PORT })
 
-function keyOf(target: Exclude<Target, number>): string {
+function keyOf(target: Exclude<RequestTarget, number>): string {
   if ('topic' in target) return nameOf(target)
   return 'group' in target ? `group ${target.group}` : `id ${target.transactionalId}`
 }

@@ -4,7 +4,7 @@ import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
 import * as header from '../../../src/records/batch-header.ts'
 import { recordsOf } from '../../../src/records/read.ts'
-import type { Client, Place } from './client.ts'
+import type { Client, SimTopicPartition } from './client.ts'
 
 export interface Entry {
   readonly offset: number
@@ -43,7 +43,7 @@ const tokenOf = (value: Uint8Array | null): string =>
   textOf(value?.[0] === 0 ? value.subarray(SCHEMA_PREFIX_BYTES) : value).split('\n', 1)[0]!
 
 export function parseBatches(bytes: Uint8Array): Batch[] {
-  return Array.from(header.batchesIn(bytes), (at): Batch => {
+  return Array.from(header.batchPositionsIn(bytes), (at): Batch => {
     const records = [...recordsOf(bytes, at)]
     const batch = {
       offset: header.baseOffsetAt(bytes, at),
@@ -76,7 +76,7 @@ export interface FetchOptions {
 /** Fetches once. Returns `trimmed` if the offset is out of range, and undefined after a retriable failure. */
 export async function fetchOnce(
   client: Client,
-  place: Place,
+  place: SimTopicPartition,
   { from, isolation, maxBytes = 1 << 20, maxWaitMs = 0 }: FetchOptions,
 ): Promise<Fetched | 'trimmed' | undefined> {
   const partitions = [{ partition: place.partition, fetchOffset: from, partitionMaxBytes: maxBytes }]
@@ -120,7 +120,11 @@ function withoutAborted(
 }
 
 /** Retries until it has the log start offset, the last stable offset or the high watermark. */
-export async function offsetOf(client: Client, place: Place, which: 'start' | 'stable' | 'end'): Promise<number> {
+export async function offsetOf(
+  client: Client,
+  place: SimTopicPartition,
+  which: 'start' | 'stable' | 'end',
+): Promise<number> {
   const partitions = [{ partitionIndex: place.partition, timestamp: which === 'start' ? -2 : -1 }]
   const { topics } = await client.insist(listOffsets, {
     to: place,

@@ -2,17 +2,17 @@
 // checkers derive each record's fate from the markers in this copy, not from the broker's indexes.
 
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
-import { type Client, nameOf, type Place } from './client.ts'
+import { type Client, nameOf, type SimTopicPartition } from './client.ts'
 import { type Batch, fetchOnce, offsetOf } from './fetch.ts'
 
 export class LogCopy {
-  readonly place: Place
+  readonly place: SimTopicPartition
   readonly batches: Batch[] = []
   nextOffset = 0
   /** The highest offset that any DeleteRecords request has asked for. */
   trimmedBelow = 0
 
-  constructor(place: Place) {
+  constructor(place: SimTopicPartition) {
     this.place = place
   }
 
@@ -58,7 +58,7 @@ export interface LoggedRecord {
 }
 
 /** Returns each record with its transaction's outcome. A marker ends all earlier batches of its producer. */
-export function withFates(batches: readonly Batch[]): LoggedRecord[] {
+export function withTransactionOutcomes(batches: readonly Batch[]): LoggedRecord[] {
   const nextMarker = new Map<number, Pick<LoggedRecord, 'fate' | 'endedAt'>>()
   return batches
     .toReversed()

@@ -8,7 +8,7 @@ import { initProducerId } from '../../../src/protocol/messages/init-producer-id.
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
 import { BatchBuilder } from '../../../src/records/build.ts'
-import { type Call, type Client, nameOf, type Outcome, type Place, type Reply } from './client.ts'
+import { type Call, type Client, nameOf, type Outcome, type SimTopicPartition, type Reply } from './client.ts'
 import { SCHEMA_PREFIX_BYTES } from './fetch.ts'
 
 export interface Write {
@@ -71,7 +71,7 @@ export class TransactionalProducer {
   }
 
   /** Pipelines the batches. Returns false if the transaction must be aborted. */
-  async send(place: Place, batches: readonly (readonly Write[])[]): Promise<boolean> {
+  async send(place: SimTopicPartition, batches: readonly (readonly Write[])[]): Promise<boolean> {
     if (!(await this.#addPartition(place))) return false
     const sent: Promise<boolean>[] = []
     for (const writes of batches) {
@@ -85,7 +85,7 @@ export class TransactionalProducer {
   }
 
   /** Commits an offset within the transaction. Returns false if the transaction must be aborted. */
-  async sendOffset(group: string, place: Place, offset: number, metadata: string): Promise<boolean> {
+  async sendOffset(group: string, place: SimTopicPartition, offset: number, metadata: string): Promise<boolean> {
     const { transactionalId, version } = this.#options
     const common = { transactionalId, groupId: group, ...this.#identity }
     if (version === 1) {
@@ -143,7 +143,7 @@ export class TransactionalProducer {
     if (this.#options.version === 1) this.needsEpoch = true
   }
 
-  async #addPartition(place: Place): Promise<boolean> {
+  async #addPartition(place: SimTopicPartition): Promise<boolean> {
     const { transactionalId, version } = this.#options
     if (version === 2 || this.#added.has(nameOf(place))) return true
     const { outcome } = await this.#retry(addPartitionsToTxn, {
@@ -163,7 +163,7 @@ export class TransactionalProducer {
   }
 
   async #sendBatch(
-    place: Place,
+    place: SimTopicPartition,
     batch: { writes: readonly Write[]; baseSequence: number; isPipelined: boolean },
   ): Promise<boolean> {
     const client = this.#client
@@ -229,7 +229,7 @@ export function builderOf({ chance, env, world }: Client, writes: readonly Write
   return builder
 }
 
-export function produceBody({ topic, partition }: Place, records: Uint8Array) {
+export function produceBody({ topic, partition }: SimTopicPartition, records: Uint8Array) {
   const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }]
   return { acks: -1, timeoutMs: 500, topicData }
 }

@@ -6,12 +6,12 @@ import { planTiering, TIER_PACE } from './bucket.ts'
 import type { Build, BuildCount } from './builds.ts'
 import {
   type AimedFault,
-  type Conditions,
+  type PlanConditions,
   hasFeatures,
   makePlan,
   type Plan,
-  type SomeFaultName,
-  type Wanted,
+  type AnyFaultName,
+  type PlanOverrides,
 } from './plan.ts'
 
 /** The duration of the phase in which faults are injected while clients run. */
@@ -28,7 +28,12 @@ const OF_A_CLUSTER = [
 const UNAIMED = ['partition', 'kill-all', 'cut-all', 'rolling-restart', 'kill-in-catch-up'] as const
 const AIMED_FROM = 3_000
 
-export function makeAimedPlan(chance: Prng, wanted: Wanted, conditions: Conditions, moments: readonly string[]): Plan {
+export function makeAimedPlan(
+  chance: Prng,
+  wanted: PlanOverrides,
+  conditions: PlanConditions,
+  moments: readonly string[],
+): Plan {
   const nodes = wanted.nodes ?? chance.pick([1, 3, 3, 3, 3, 3, 3])
   const isTiered = conditions.tiers ?? chance.chance(0.25)
   const base = makePlan(chance.split('base'), 'short', { nodes, builds: 'one' })
@@ -100,7 +105,7 @@ function planFaults(
   chance: Prng,
   nodes: number,
   moments: readonly string[],
-  only: readonly SomeFaultName[] | undefined,
+  only: readonly AnyFaultName[] | undefined,
 ): Pick<Plan, 'faults' | 'aimed'> {
   const names: readonly AimedFault['name'][] =
     only ?? (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
@@ -112,7 +117,7 @@ function planFaults(
     moment: moments.length === 0 ? '' : chance.pick(moments),
     lagMs: chance.float() * chance.pick([1, 4, 12]),
   }))
-  const unaimed: readonly SomeFaultName[] = nodes === 1 ? ['crash-loop'] : UNAIMED
+  const unaimed: readonly AnyFaultName[] = nodes === 1 ? ['crash-loop'] : UNAIMED
   const faults = [
     ...(chance.chance(0.4) ? [chance.pick(unaimed)] : []),
     ...(chance.chance(0.5) ? [chance.pick(['client-crash', 'one-way', 'slow-link'] as const)] : []),

@@ -4,10 +4,10 @@
 import type { BrokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { SIM_S3_CONFIGS } from '../../../src/objects/testing/sim-s3.ts'
-import type { TieringBounds, TierPace } from '../../../src/tiering/tier-pace.ts'
+import type { TieringOverrides, TierIntervals } from '../../../src/tiering/tier-pace.ts'
 
 export interface TieringPlan {
-  readonly bounds: TieringBounds
+  readonly bounds: TieringOverrides
   readonly cacheBytes: number
   /** Whether the long-lived topic is tiered from its creation. */
   readonly lasts: boolean
@@ -16,7 +16,7 @@ export interface TieringPlan {
 const KIB = 1024
 
 /** Slower than the paces that `planTiering` draws, for seeds whose cost would otherwise be mostly requests to the store. */
-export const TIER_PACE: TierPace = {
+export const TIER_PACE: TierIntervals = {
   lookMs: 500,
   restMs: 1_000,
   outageMs: 1_000,

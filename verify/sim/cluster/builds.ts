@@ -15,15 +15,15 @@ export type BuildCount = 'one' | 'two' | ReleasedVersion
 export type RunningNode = Pick<Chronik, 'admin' | 'losses' | 'stop'> &
   /** Not every release has these. */
   Partial<Pick<Chronik, 'leave' | 'registry' | 'tiers'>>
-export interface Product {
+export interface ServerBuild {
   start(options: ChronikOptions): Promise<RunningNode>
 }
-export type Products = Readonly<Partial<Record<Build, Product>>>
+export type ServerBuilds = Readonly<Partial<Record<Build, ServerBuild>>>
 
 /** Loads the released build only if the seed needs it, because the import is slow in each process. */
-export async function loadProducts(release: Release | undefined): Promise<Products> {
+export async function loadServerBuilds(release: Release | undefined): Promise<ServerBuilds> {
   if (release === undefined) return { today: Chronik }
   const file = path.join(releasedSources(release), 'server', 'chronik.ts')
-  const released = (await import(pathToFileURL(file).href)) as { readonly Chronik: Product }
+  const released = (await import(pathToFileURL(file).href)) as { readonly Chronik: ServerBuild }
   return { today: Chronik, released: released.Chronik }
 }

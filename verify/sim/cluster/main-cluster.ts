@@ -11,7 +11,7 @@ import { TierWatch } from '../invariants/tiered-storage.ts'
 import { watchUnknownFrames } from '../invariants/unknown-frames.ts'
 import type { Problem } from '../world/problems.ts'
 import type { World } from '../world/world.ts'
-import type { Products, RunningNode } from './builds.ts'
+import type { ServerBuilds, RunningNode } from './builds.ts'
 import type { ClusterHandle } from './handle.ts'
 import { type EnvWrap, NODE_PORT, SimNode } from './node.ts'
 
@@ -27,7 +27,7 @@ export class MainCluster implements ClusterHandle {
   readonly wraps: EnvWrap[] = []
   readonly #world: World
 
-  constructor(world: World, products: Products) {
+  constructor(world: World, products: ServerBuilds) {
     const { simulation, plan, invariants } = world
     const report = (problem: Problem): void => world.report(problem)
     const store = plan.tiering && world.store

@@ -13,11 +13,11 @@ import type { Simulation } from '../../../src/env/sim/simulation.ts'
 import type { ClusterOptions } from '../../../src/server/cluster-options.ts'
 import type { ChronikOptions } from '../../../src/server/options.ts'
 import { FIRST_RELEASE } from '../../../harness/released/releases.ts'
-import type { Build, Product, Products, RunningNode } from './builds.ts'
+import type { Build, ServerBuild, ServerBuilds, RunningNode } from './builds.ts'
 import { bucketConfig } from './bucket.ts'
 import type { ShutdownWatch } from '../invariants/controlled-shutdown.ts'
-import type { Invariants } from '../invariants/raft.ts'
-import { damageSimJournal, identityOn } from '../faults/journal-damage.ts'
+import type { RaftInvariants } from '../invariants/raft.ts'
+import { damageSimJournal, directoryIdOn } from '../faults/journal-damage.ts'
 import { hasFeatures, type Plan } from './plan.ts'
 import { textOf, type Problem } from '../world/problems.ts'
 import type { TierWatch } from '../invariants/tiered-storage.ts'
@@ -51,10 +51,10 @@ export interface SimNodeOptions {
   readonly id: number
   readonly simulation: Simulation
   readonly plan: Plan
-  readonly products: Products
+  readonly products: ServerBuilds
   readonly downgrades: DowngradeWatch
   readonly wrap: EnvWrap
-  readonly invariants: Invariants
+  readonly invariants: RaftInvariants
   readonly tiers: TierWatch | undefined
   readonly shutdowns: ShutdownWatch
   readonly report: (problem: Problem) => void
@@ -65,11 +65,11 @@ export class SimNode {
   readonly host: SimHost
   readonly #simulation: Simulation
   readonly #plan: Plan
-  readonly #products: Products
+  readonly #products: ServerBuilds
   readonly #downgrades: DowngradeWatch
   readonly #wrap: EnvWrap
   readonly #report: (problem: Problem) => void
-  readonly #invariants: Invariants
+  readonly #invariants: RaftInvariants
   readonly #tiers: TierWatch | undefined
   readonly #shutdowns: ShutdownWatch
   #chronik: RunningNode | undefined
@@ -231,7 +231,7 @@ export class SimNode {
     return onAll ? { host: '0.0.0.0', advertisedHost: name } : { host: name }
   }
 
-  #product(): Product {
+  #product(): ServerBuild {
     if (this.build === 'released' && !this.#downgrades.isOpen()) this.build = 'today'
     this.#begun = this.build
     this.#begunMs = this.#simulation.nowMs
@@ -315,7 +315,7 @@ export class SimNode {
   newDisk(): void {
     if (this.wiped || !this.isUp) return
     this.host.kill()
-    this.#lostDirectory = identityOn(this.host, DATA_DIR)
+    this.#lostDirectory = directoryIdOn(this.host, DATA_DIR)
     this.host.wipe()
     this.#noteDeath()
   }

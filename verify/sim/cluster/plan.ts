@@ -11,7 +11,7 @@ import { planTiering, type TieringPlan } from './bucket.ts'
 import { findRelease, type Release, RELEASES } from '../../../harness/released/releases.ts'
 import type { Build, BuildCount } from './builds.ts'
 import { CLUSTER_FAULTS, type ClusterFaultName, type DamageFaultName } from '../faults/cluster-faults.ts'
-import type { Manner } from '../features/replication/clients/pipeline.ts'
+import type { ImitatedClient } from '../features/replication/clients/pipeline.ts'
 import { planStoreFaults, type StoreFaultName } from '../faults/store-faults.ts'
 import { STOP_FAULTS, type StopFaultName } from '../faults/shutdown-faults.ts'
 import type { BuildFaultName } from '../faults/upgrades.ts'
@@ -20,7 +20,7 @@ import type { BuildFaultName } from '../faults/upgrades.ts'
 export type Mode = 'full' | 'short'
 
 /** Faults that affect a single, randomly chosen node. */
-export const FAULTS = [
+export const SINGLE_NODE_FAULTS = [
   /** The process is killed, but the page cache survives. */
   'kill',
   /** Unsynced writes may be lost. */
@@ -47,26 +47,26 @@ export const FAULTS = [
   /** A client dies without closing its connections, and another replaces it. */
   'client-crash',
 ] as const
-export type FaultName = (typeof FAULTS)[number]
-export type SomeFaultName =
+export type FaultName = (typeof SINGLE_NODE_FAULTS)[number]
+export type AnyFaultName =
   | FaultName
   | ClusterFaultName
   | DamageFaultName
   | StoreFaultName
   | BuildFaultName
   | StopFaultName
-const ALL_FAULTS: readonly SomeFaultName[] = [...FAULTS, ...CLUSTER_FAULTS]
+const ALL_FAULTS: readonly AnyFaultName[] = [...SINGLE_NODE_FAULTS, ...CLUSTER_FAULTS]
 
 /** Settings that the user asked for, which override the seed's random choices. */
-export interface Wanted {
+export interface PlanOverrides {
   readonly nodes?: number | undefined
   readonly builds?: BuildCount | undefined
 }
 
 /** Conditions that a planted bug needs in order to show, and that most seeds lack. */
-export interface Conditions {
+export interface PlanConditions {
   /** Faults are drawn only from this list, and at least one is planned. */
-  readonly faults?: readonly SomeFaultName[]
+  readonly faults?: readonly AnyFaultName[]
   /** Faults are aimed at these moments, instead of the features' own. */
   readonly moments?: readonly string[]
   /** Damage faults that replace the seed's random choice. */
@@ -90,7 +90,7 @@ export interface Conditions {
 
 export interface PlannedFault {
   readonly index: number
-  readonly name: SomeFaultName
+  readonly name: AnyFaultName
   readonly atMs: number
 }
 
@@ -98,7 +98,7 @@ export interface PlannedFault {
 export interface AimedFault {
   readonly index: number
   /** `drain` gracefully transfers the node's leaderships to other nodes. */
-  readonly name: SomeFaultName | 'drain'
+  readonly name: AnyFaultName | 'drain'
   readonly atMs: number
   readonly moment: string
   /** The delay between the moment and the fault. A replicated write takes about 2 ms. */
@@ -116,7 +116,7 @@ export interface ProducerPlan {
   readonly largeShare: number
   readonly lingerMs: number
   /** The client library that the producer imitates when a batch fails while later ones are in flight. */
-  readonly manner: 'chronik' | Manner
+  readonly manner: 'chronik' | ImitatedClient
 }
 
 export interface Plan {
@@ -194,7 +194,7 @@ const STOPS_FROM = 2_000
 const NODES = [1, 3, 3, 3, 3, 3, 3, 5] as const
 const KIB = 1024
 
-export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditions: Conditions = {}): Plan {
+export function makePlan(chance: Prng, mode: Mode, wanted: PlanOverrides = {}, conditions: PlanConditions = {}): Plan {
   const nodes = wanted.nodes ?? chance.split('nodes').pick(NODES)
   const full = mode === 'full'
   const durationMs = durationMsOf(full)
@@ -255,7 +255,7 @@ export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditio
     compactionMs: chance.split('compaction').pick([50, 300, 300, 2_000]),
     storage: {
       ...planStorage(chance),
-      ...(isTiered ? planClosing(chance.split('closing')) : {}),
+      ...(isTiered ? planSegmentSealing(chance.split('closing')) : {}),
       ...conditions.storage,
     },
     tiering: isTiered ? planTiering(chance.split('tiering')) : undefined,
@@ -280,11 +280,11 @@ export function hasFeatures(release: Release | undefined): boolean {
 const durationMsOf = (full: boolean): number => (full ? 30_000 : 5_000)
 
 /** Each seed has its own kinds and rates of faults. Some seeds have none, to show whether a problem also occurs without faults. */
-function planFaults(chance: Prng, nodes: number, full: boolean, only?: readonly SomeFaultName[]): PlannedFault[] {
-  const all = only ?? (nodes > 1 ? ALL_FAULTS : FAULTS)
+function planFaults(chance: Prng, nodes: number, full: boolean, only?: readonly AnyFaultName[]): PlannedFault[] {
+  const all = only ?? (nodes > 1 ? ALL_FAULTS : SINGLE_NODE_FAULTS)
   if (chance.chance(0.08) && only === undefined) return []
   const count = full ? chance.between(5, 30) : chance.between(1, 8)
-  const kinds = chance.between(1, FAULTS.length)
+  const kinds = chance.between(1, SINGLE_NODE_FAULTS.length)
   const pool = Array.from({ length: kinds }, () => chance.pick(all))
   return Array.from({ length: count }, () => ({
     name: chance.pick(pool),
@@ -300,7 +300,7 @@ function planDamages(
   nodes: number,
   full: boolean,
   from: number,
-  { damages }: Conditions,
+  { damages }: PlanConditions,
 ): PlannedFault[] {
   if (damages === undefined && (nodes === 1 || from === 0 || !chance.chance(0.3))) return []
   const struck = chance.pick(['wipe', 'bit-flip', 'journal-damage'] as const)
@@ -374,7 +374,7 @@ function planDisks(chance: Prng, nodes: number, all = chance.pick([1, 1, 10, 60]
  * Storage options with frequent writebacks, because a segment is sealed only when more is written to it, and only sealed ones are
  * tiered.
  */
-export const planClosing = (chance: Prng): Plan['storage'] => ({
+export const planSegmentSealing = (chance: Prng): Plan['storage'] => ({
   writebackBytes: chance.pick([2, 8, 8]) * KIB,
   idleWritebackMs: chance.pick([100, 300, 1_000]),
 })

@@ -1,7 +1,7 @@
 // Faults that need several nodes: failures of leaders, simultaneous or cascading failures, and failures of the links between nodes.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import type { FaultTargets, Strike } from './injector.ts'
+import type { FaultTargets, FaultAction } from './injector.ts'
 import type { SimNode } from '../cluster/node.ts'
 
 export const CLUSTER_FAULTS = [
@@ -58,7 +58,7 @@ export type DamageFaultName = (typeof DAMAGE_FAULTS)[number]
 
 const DAMAGED = /^((?!.*__cluster_metadata).*\.log|.*\.snapshot)$/
 
-export const DAMAGE_STRIKES: Readonly<Record<DamageFaultName, Strike>> = {
+export const DAMAGE_FAULT_ACTIONS: Readonly<Record<DamageFaultName, FaultAction>> = {
   wipe: ({ node }) => node.wipe(),
   'bit-flip': ({ node }) => {
     node.host.flipBit(DAMAGED)
@@ -67,7 +67,7 @@ export const DAMAGE_STRIKES: Readonly<Record<DamageFaultName, Strike>> = {
   'new-disk': ({ node }) => node.newDisk(),
 }
 
-export const CLUSTER_STRIKES: Readonly<Record<ClusterFaultName, Strike>> = {
+export const CLUSTER_FAULT_ACTIONS: Readonly<Record<ClusterFaultName, FaultAction>> = {
   'kill-leader': (targets, chance) => leader(targets, chance).kill(downMs(chance)),
   'cut-leader': (targets, chance) => leader(targets, chance).powerCut(downMs(chance)),
   'kill-in-election': killInElection,

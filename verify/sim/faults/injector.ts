@@ -2,13 +2,13 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
-import { CLUSTER_STRIKES, DAMAGE_STRIKES, type DamageFaultName } from './cluster-faults.ts'
+import { CLUSTER_FAULT_ACTIONS, DAMAGE_FAULT_ACTIONS, type DamageFaultName } from './cluster-faults.ts'
 import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import type { SimNode } from '../cluster/node.ts'
-import type { FaultName, PlannedFault, SomeFaultName } from '../cluster/plan.ts'
-import { healStore, STORE_STRIKES } from './store-faults.ts'
-import { STOP_STRIKES } from './shutdown-faults.ts'
-import { BUILD_STRIKES } from './upgrades.ts'
+import type { FaultName, PlannedFault, AnyFaultName } from '../cluster/plan.ts'
+import { healStore, STORE_FAULT_ACTIONS } from './store-faults.ts'
+import { STOP_FAULT_ACTIONS } from './shutdown-faults.ts'
+import { BUILD_FAULT_ACTIONS } from './upgrades.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -27,7 +27,7 @@ export interface FaultTargets {
   later(delayMs: number, run: () => void): void
 }
 
-export type Strike = (targets: FaultTargets, chance: Prng) => void
+export type FaultAction = (targets: FaultTargets, chance: Prng) => void
 
 export class FaultInjector {
   readonly #targets: Omit<FaultTargets, 'node' | 'later'>
@@ -59,10 +59,10 @@ export class FaultInjector {
     this.#strike(name, targets, this.#chance.split(`fault ${index}`))
   }
 
-  #strike(name: SomeFaultName, targets: FaultTargets, chance: Prng): void {
+  #strike(name: AnyFaultName, targets: FaultTargets, chance: Prng): void {
     if (this.#healed) return
     // A single node may not have grown yet. A rolling restart works on one node too, and is its only clean restart.
-    const needsPeers = Object.hasOwn(CLUSTER_STRIKES, name) && name !== 'rolling-restart'
+    const needsPeers = Object.hasOwn(CLUSTER_FAULT_ACTIONS, name) && name !== 'rolling-restart'
     if (targets.nodes.length < 2 && needsPeers) return
     const { simulation } = targets
     this.struck.push(`${name} at ${simulation.nowMs.toFixed(0)} ms`)
@@ -99,7 +99,7 @@ export class FaultInjector {
   }
 }
 
-const ONE_NODE: Readonly<Record<FaultName, Strike>> = {
+const ONE_NODE: Readonly<Record<FaultName, FaultAction>> = {
   kill: ({ node }) => node.kill(),
   'power-cut': ({ node }) => node.powerCut(),
   'kill-at-step': ({ node }, chance) => node.crashAtStep(chance.between(1, 60), 'kill'),
@@ -124,16 +124,16 @@ const ONE_NODE: Readonly<Record<FaultName, Strike>> = {
   },
 }
 
-const STRIKES: Readonly<Record<SomeFaultName, Strike>> = {
+const STRIKES: Readonly<Record<AnyFaultName, FaultAction>> = {
   ...ONE_NODE,
-  ...CLUSTER_STRIKES,
-  ...DAMAGE_STRIKES,
-  ...STORE_STRIKES,
-  ...BUILD_STRIKES,
-  ...STOP_STRIKES,
+  ...CLUSTER_FAULT_ACTIONS,
+  ...DAMAGE_FAULT_ACTIONS,
+  ...STORE_FAULT_ACTIONS,
+  ...BUILD_FAULT_ACTIONS,
+  ...STOP_FAULT_ACTIONS,
 }
 
-export const isDamage = (name: SomeFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_STRIKES, name)
+export const isDamage = (name: AnyFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_FAULT_ACTIONS, name)
 
 /** The page cache survives the kill, and is then lost to a power cut, either at once or during recovery. */
 function killThenCut({ node }: FaultTargets, chance: Prng): void {

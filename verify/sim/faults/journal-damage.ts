@@ -3,7 +3,7 @@
 
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import { placeToDamage, type FileBytes } from '../../../src/storage/recovery/damage-journal.ts'
+import { pickCorruptionTarget, type FileBytes } from '../../../src/storage/recovery/damage-journal.ts'
 
 const BIT = 4
 
@@ -21,12 +21,12 @@ export function damageSimJournal(host: SimHost, directory: string, chance: Prng)
   const [checkpoint] = bytesOf((path) => path === 'checkpoint')
   if (checkpoint === undefined) return false
   const journal = bytesOf((path) => path.startsWith('journal/'))
-  const place = placeToDamage(checkpoint, journal, chance.float())
+  const place = pickCorruptionTarget(checkpoint, journal, chance.float())
   files.find(({ path }) => path === place.path)?.file.flipBit(place.position, BIT)
   return true
 }
 
-export function identityOn(host: SimHost, directory: string): string {
+export function directoryIdOn(host: SimHost, directory: string): string {
   const entry = host.files.files().find(({ path }) => path === `${directory}/chronik.json`)
   const bytes = new Uint8Array(entry?.file.bytes ?? 0)
   entry?.file.read(bytes, 0)

@@ -2,7 +2,7 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { shuffled } from './cluster-faults.ts'
-import type { FaultTargets, Strike } from './injector.ts'
+import type { FaultTargets, FaultAction } from './injector.ts'
 
 /** Graceful stop faults, used only if nodes delay their shutdown until the others can do without them. */
 export const STOP_FAULTS = [
@@ -11,7 +11,7 @@ export const STOP_FAULTS = [
 ] as const
 export type StopFaultName = (typeof STOP_FAULTS)[number]
 
-export const STOP_STRIKES: Readonly<Record<StopFaultName, Strike>> = { 'stop-some': stopSome }
+export const STOP_FAULT_ACTIONS: Readonly<Record<StopFaultName, FaultAction>> = { 'stop-some': stopSome }
 
 function stopSome({ nodes, later }: FaultTargets, chance: Prng): void {
   const withinMs = chance.pick([0, 5, 300])

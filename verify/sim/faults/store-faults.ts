@@ -2,9 +2,9 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
-import { NO_ODD_ANSWERS } from '../../../src/objects/testing/odd-answers.ts'
+import { NO_S3_ANOMALIES } from '../../../src/objects/testing/odd-answers.ts'
 import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
-import type { FaultTargets, Strike } from './injector.ts'
+import type { FaultTargets, FaultAction } from './injector.ts'
 import type { PlannedFault } from '../cluster/plan.ts'
 
 /** Object store faults, used only if the seed has a store. */
@@ -46,7 +46,7 @@ export const STORE_FAULT_SETTINGS = {
   'store-lists-late': (chance) => ({ listLagMs: chance.between(100, 5_000) }),
 } satisfies Record<string, (chance: Prng) => Partial<Faults>>
 
-export const STORE_STRIKES: Readonly<Record<StoreFaultName, Strike>> = {
+export const STORE_FAULT_ACTIONS: Readonly<Record<StoreFaultName, FaultAction>> = {
   'store-down': lasting(STORE_FAULT_SETTINGS['store-down']),
   'store-slow': lasting(STORE_FAULT_SETTINGS['store-slow']),
   'store-busy': lasting(STORE_FAULT_SETTINGS['store-busy']),
@@ -73,22 +73,27 @@ const WELL: Faults = {
   cutAnswer: 0,
   slowMs: 0,
   listLagMs: 0,
-  ...NO_ODD_ANSWERS,
+  ...NO_S3_ANOMALIES,
 }
 
 export const healStore = (store: SimS3): void => void Object.assign(store.faults, WELL)
 
-function lasting(faultsOf: (chance: Prng) => Partial<Faults>): Strike {
+function lasting(faultsOf: (chance: Prng) => Partial<Faults>): FaultAction {
   return ({ simulation, store }: FaultTargets, chance) => {
     if (store === undefined) throw new Error('a plan with faults of a store has one')
     const faults = faultsOf(chance)
     const durationMs = chance.pick([chance.between(100, 1_000), chance.between(1_000, 8_000)])
-    sufferFor(simulation, store, faults, durationMs)
+    injectStoreFaults(simulation, store, faults, durationMs)
   }
 }
 
 /** Applies the faults for `durationMs`. An overlapping fault of the same kind may end them earlier. */
-export function sufferFor(simulation: Simulation, store: SimS3, faults: Partial<Faults>, durationMs: number): void {
+export function injectStoreFaults(
+  simulation: Simulation,
+  store: SimS3,
+  faults: Partial<Faults>,
+  durationMs: number,
+): void {
   Object.assign(store.faults, faults)
   simulation.after(durationMs, () => {
     for (const name of Object.keys(faults) as (keyof Faults)[]) {

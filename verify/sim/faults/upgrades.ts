@@ -6,7 +6,7 @@ import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Build } from '../cluster/builds.ts'
 import { shuffled } from './cluster-faults.ts'
-import type { FaultTargets, Strike } from './injector.ts'
+import type { FaultTargets, FaultAction } from './injector.ts'
 import type { SimNode } from '../cluster/node.ts'
 import type { World } from '../world/world.ts'
 
@@ -23,7 +23,7 @@ export const BUILD_FAULTS = [
 ] as const
 export type BuildFaultName = (typeof BUILD_FAULTS)[number]
 
-export const BUILD_STRIKES: Readonly<Record<BuildFaultName, Strike>> = {
+export const BUILD_FAULT_ACTIONS: Readonly<Record<BuildFaultName, FaultAction>> = {
   upgrade: (targets, chance) => change(targets, chance, 'today'),
   downgrade: (targets, chance) => change(targets, chance, 'released'),
   'rolling-upgrade': (targets, chance) => void changeInTurn(targets, chance, 'today'),

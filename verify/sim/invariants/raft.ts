@@ -45,9 +45,9 @@ interface GroupFacts {
   readonly promised: Map<number, Promised>
 }
 
-export const NOTHING: Position = { epoch: -1, offset: 0 } as unknown as Position
+export const EMPTY_LOG_POSITION: Position = { epoch: -1, offset: 0 } as unknown as Position
 
-export class Invariants {
+export class RaftInvariants {
   readonly #report: (problem: Problem) => void
   readonly #groups = new Map<LogId, GroupFacts>()
   readonly watches: ReplicaWatch[] = []
@@ -86,7 +86,7 @@ export class Invariants {
 
   /** The highest position that any replica has known to be committed. */
   commitOf(group: LogId): Position {
-    return this.#groups.get(group)?.committed ?? NOTHING
+    return this.#groups.get(group)?.committed ?? EMPTY_LOG_POSITION
   }
 
   /** Returns the group's highest known commit offset. Offsets below it are committed. */
@@ -133,7 +133,7 @@ export class Invariants {
     let seen = facts.seen.get(node)
     const isOpening = seen?.group !== group
     if (seen === undefined || isOpening) {
-      seen = { incarnation, group, role: '', term: -1, commit: NOTHING }
+      seen = { incarnation, group, role: '', term: -1, commit: EMPTY_LOG_POSITION }
       facts.seen.set(node, seen)
     }
     this.#checkPromises(facts, node, group, isOpening)
@@ -149,7 +149,7 @@ export class Invariants {
     }
     if (comparePositions(commit, seen.commit) !== 0) {
       if (comparePositions(commit, seen.commit) < 0 && !beginsAnew(facts, raft.suspect, seen)) {
-        const text = `its commit went from ${at(seen.commit)} back to ${at(commit)}`
+        const text = `its commit went from ${formatPosition(seen.commit)} back to ${formatPosition(commit)}`
         this.#fail('commit-back', node, group, text)
       }
       seen.commit = commit
@@ -200,7 +200,7 @@ export class Invariants {
       this.#fail('vote-not-durable', node, group, text)
     } else if (message.kind === 'ack') {
       if (term >= message.term && comparePositions(message.durable, durable) <= 0) return
-      const text = `acknowledges ${at(message.durable)} in term ${message.term}, with ${at(durable)} and term ${term} on its disk`
+      const text = `acknowledges ${formatPosition(message.durable)} in term ${message.term}, with ${formatPosition(durable)} and term ${term} on its disk`
       this.#fail('ack-not-durable', node, group, text)
     }
   }
@@ -218,7 +218,7 @@ export class Invariants {
     if (facts.committed.epoch >= term) return
     const missing = this.#missing(facts, group)
     if (missing !== undefined) {
-      const text = `leads epoch ${term} and ends at ${at(group.raft.end)}: it lacks ${missing}`
+      const text = `leads epoch ${term} and ends at ${formatPosition(group.raft.end)}: it lacks ${missing}`
       this.#fail('leader-incomplete', node, group, text)
     }
   }
@@ -227,7 +227,7 @@ export class Invariants {
   #missing({ committed, epochs }: GroupFacts, group: ObservedGroup): string | undefined {
     if (committed.epoch < 0) return undefined
     const { stored } = group
-    if (!stored.epochs.holds(committed, stored.end.offset)) return `the committed ${at(committed)}`
+    if (!stored.epochs.holds(committed, stored.end.offset)) return `the committed ${formatPosition(committed)}`
     return differing(stored.epochs.entries, epochs, committed)
   }
 
@@ -237,13 +237,18 @@ export class Invariants {
     const { stored } = group
     if (commit.epoch < 0) return
     if (comparePositions(commit, stored.end) > 0) {
-      this.#fail('commit-above-end', node, group, `commits ${at(commit)} and ends at ${at(stored.end)}`)
+      this.#fail(
+        'commit-above-end',
+        node,
+        group,
+        `commits ${formatPosition(commit)} and ends at ${formatPosition(stored.end)}`,
+      )
       return
     }
     const below = comparePositions(commit, facts.committed) < 0 ? commit : facts.committed
     const differs = differing(stored.epochs.entries, facts.epochs, below)
     if (differs !== undefined) {
-      this.#fail('log-mismatch', node, group, `commits ${at(commit)} and lacks ${differs}`)
+      this.#fail('log-mismatch', node, group, `commits ${formatPosition(commit)} and lacks ${differs}`)
     }
     if (comparePositions(commit, facts.committed) <= 0) return
     facts.committed = commit
@@ -256,7 +261,14 @@ export class Invariants {
   #facts(id: LogId): GroupFacts {
     let facts = this.#groups.get(id)
     if (facts === undefined) {
-      facts = { leaders: new Map(), logStart: 0, committed: NOTHING, epochs: [], seen: new Map(), promised: new Map() }
+      facts = {
+        leaders: new Map(),
+        logStart: 0,
+        committed: EMPTY_LOG_POSITION,
+        epochs: [],
+        seen: new Map(),
+        promised: new Map(),
+      }
       this.#groups.set(id, facts)
     }
     return facts
@@ -273,7 +285,7 @@ function beginsAnew(facts: GroupFacts, suspect: boolean, { commit }: Seen): bool
   return suspect || commit.offset < Math.max(...removed)
 }
 
-export function at({ epoch, offset }: Position): string {
+export function formatPosition({ epoch, offset }: Position): string {
   return `(${epoch}, ${offset})`
 }
 

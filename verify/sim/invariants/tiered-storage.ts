@@ -7,12 +7,12 @@ import type { MetadataImage } from '../../../src/controller/metadata/metadata-im
 import type { MetadataView } from '../../../src/controller/metadata/metadata-view.ts'
 import { PROBE_FOLDER } from '../../../src/objects/checked-store.ts'
 import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
-import { baseOffsetAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../../src/records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, lastOffsetAt, leaderEpochAt } from '../../../src/records/batch-header.ts'
 import { LEASE_FOLDER } from '../../../src/tiering/fence/lease-markers.ts'
 import { decodeManifest, decodePage } from '../../../src/tiering/manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../../../src/tiering/manifest.ts'
 import { isManifest, tieredPartitionOf } from '../../../src/tiering/object-names.ts'
-import type { Invariants } from './raft.ts'
+import type { RaftInvariants } from './raft.ts'
 import type { Problem } from '../world/problems.ts'
 
 interface InForce {
@@ -28,7 +28,7 @@ export class TierWatch {
   /** Other clusters or a backup use the bucket too, so objects outside this cluster's folder are not its orphans. */
   isShared = false
   readonly #store: SimS3
-  readonly #invariants: Invariants
+  readonly #invariants: RaftInvariants
   readonly #report: (problem: Problem) => void
   /** The newest metadata image that any node has applied. */
   #image: MetadataImage | undefined
@@ -37,7 +37,7 @@ export class TierWatch {
   /** Topics that had a manifest in the bucket when a node started, so that its uploader may have forgotten it. */
   readonly #interruptedTopics = new Set<string>()
 
-  constructor(store: SimS3, invariants: Invariants, report: (problem: Problem) => void) {
+  constructor(store: SimS3, invariants: RaftInvariants, report: (problem: Problem) => void) {
     this.#store = store
     this.#invariants = invariants
     this.#report = report
@@ -125,7 +125,7 @@ export class TierWatch {
   #contentProblem(log: LogId, segment: TieredSegment, bytes: Uint8Array): string | undefined {
     if (bytes.length !== segment.bytes) return `has ${bytes.length} bytes, not ${segment.bytes}`
     let next: number = segment.from
-    for (const at of batchesIn(bytes)) {
+    for (const at of batchPositionsIn(bytes)) {
       if (next >= segment.to) break
       const base = baseOffsetAt(bytes, at)
       if (base !== next) return `has a batch at ${base}, not ${next}`
@@ -188,7 +188,7 @@ export class TierWatch {
       const [, topicId = '', partition = ''] = name.split('/')
       // Before a partition has a manifest, an orphan can't be distinguished from an upload that the first manifest will reference.
       const isEarly = image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
-      // A first upload that was complete but never committed looks like a lost topic's last copy (`RemoveOptions.sparesTopics`).
+      // A first upload that was complete but never committed looks like a lost topic's last copy (`OrphanCheckOptions.sparesTopics`).
       const isSpared = this.#interruptedTopics.has(topicId) && !this.#everTieredTopics.has(topicId)
       if (!ledTo.has(name) && !isEarly && !isSpared) yield name
     }

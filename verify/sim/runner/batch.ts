@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process'
 import { Pool } from './pool.ts'
-import { commandFor, type Coverage, type Summary, type Task } from './summary.ts'
+import { commandFor, type Coverage, type Summary, type SeedTask } from './summary.ts'
 
 /** One seed in this many is run twice, and the two traces must be equal. */
 const TWICE_EVERY = 25
@@ -11,7 +11,7 @@ const COVERING_SEEDS = 200
 
 /** Runs the seeds, starting none after `minutes`. Resolves to whether the run passed. */
 export async function runBatch(
-  tasks: readonly Task[],
+  tasks: readonly SeedTask[],
   { jobs, minutes }: { jobs: number; minutes: number },
 ): Promise<boolean> {
   const startedMs = Date.now()
@@ -19,7 +19,7 @@ export async function runBatch(
   const last = tasks.at(-1)
   let [ran, virtualMs, operations, acknowledged, faults, failed] = [0, 0, 0, 0, 0, 0]
   const coverage: Record<string, number> = {}
-  const one = async (task: Task, twice: boolean): Promise<void> => {
+  const one = async (task: SeedTask, twice: boolean): Promise<void> => {
     if (Date.now() > startedMs + minutes * 60_000) return
     const summary = await pool.run(task)
     ran += 1
@@ -58,7 +58,7 @@ export function reportCoverage(coverage: Coverage): void {
   if (counts.length > 0) say(`coverage: ${counts.join(', ')}`)
 }
 
-export function report(task: Task, summary: Summary, problemsMax: number): void {
+export function report(task: SeedTask, summary: Summary, problemsMax: number): void {
   const { problems, operations, acknowledged, faults, starts, traceHash } = summary
   const what = `${operations} operations, ${acknowledged} records acknowledged, ${faults} faults`
   say(`seed ${task.seed} (${task.mode}): ${what}, ${starts} starts, trace ${traceHash}`)

@@ -2,19 +2,19 @@
 
 import type { Bug } from '../world/bug.ts'
 import { Pool } from './pool.ts'
-import type { Task } from './summary.ts'
+import type { SeedTask } from './summary.ts'
 
-export interface Hunt {
+export interface BugSearch {
   readonly bug: Bug
   /** The first seed to try. */
-  readonly task: Task
+  readonly task: SeedTask
   /** Only a finding whose `name: where: text` matches counts. */
   readonly finding?: RegExp | undefined
 }
 
 /** Prints the result of each hunt as it ends. Resolves to whether every bug was found within `seedsMax` seeds. */
-export async function hunt(
-  hunts: readonly Hunt[],
+export async function searchForBugs(
+  hunts: readonly BugSearch[],
   { seedsMax, jobs }: { seedsMax: number; jobs: number },
 ): Promise<boolean> {
   const pool = new Pool(jobs)
@@ -29,7 +29,7 @@ export async function hunt(
   return found.every(Boolean)
 }
 
-async function find(pool: Pool, { bug, task, finding }: Hunt, seedsMax: number): Promise<string | undefined> {
+async function find(pool: Pool, { bug, task, finding }: BugSearch, seedsMax: number): Promise<string | undefined> {
   for (let seeds = 1; seeds <= seedsMax; seeds++) {
     const { problems } = await pool.run({ ...task, seed: task.seed + seeds - 1, bug: bug.name })
     const names = problems

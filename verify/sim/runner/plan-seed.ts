@@ -4,7 +4,7 @@ import type { Prng } from '../../../src/env/sim/prng.ts'
 import { AIMED_COUNTERS, makeAimedPlan } from '../cluster/aimed-plan.ts'
 import { makePlan, type Plan, withConfigs } from '../cluster/plan.ts'
 import { FEATURES, type Profile, PROFILES } from '../profiles.ts'
-import type { Feature, Needs, SeedSpec } from '../world/feature.ts'
+import type { Feature, SeedConstraints, SeedSpec } from '../world/feature.ts'
 import type { SeedOptions } from './summary.ts'
 
 export interface SeedPlan {
@@ -40,7 +40,12 @@ export function planSeed(chance: Prng, options: SeedOptions): SeedPlan {
   const features = (isProfile ? profile.choose?.(seed, bug) : undefined) ?? featuresOf(options)
   const faults = faultsOf(options)
   const builds = !mixesBuilds(options) ? 'one' : bug === undefined ? options.builds : (bug.builds ?? 'one')
-  const needs: Needs = Object.assign({}, profile.needs?.(seed), ...features.map((one) => one.needs), bug?.needs)
+  const needs: SeedConstraints = Object.assign(
+    {},
+    profile.needs?.(seed),
+    ...features.map((one) => one.needs),
+    bug?.needs,
+  )
   const spec = { seed, nodes, builds, needs }
   const focus = isProfile && profile.focus !== undefined ? [profile.focus] : features
   const counters = [...focus.flatMap((one) => one.counters ?? []), ...(faults === 'aimed' ? AIMED_COUNTERS : [])]

@@ -3,7 +3,7 @@
 import { fork, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { startWatchdog } from './watchdog.ts'
-import type { Summary, Task } from './summary.ts'
+import type { Summary, SeedTask } from './summary.ts'
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url))
 const STDIO: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc']
@@ -44,7 +44,7 @@ export class Pool {
     }
   }
 
-  run(task: Task): Promise<Summary> {
+  run(task: SeedTask): Promise<Summary> {
     const child = this.#idle.pop() ?? fork(WORKER, [], { stdio: STDIO, execArgv: EXEC_ARGV })
     return new Promise((resolve) => {
       const stopWaiting = startWatchdog(SEED_MS_MAX, () => child.kill('SIGKILL'))
@@ -70,7 +70,7 @@ export class Pool {
   }
 }
 
-function broken(task: Task, code: number | null): Summary {
+function broken(task: SeedTask, code: number | null): Summary {
   const text = code === null ? `it took more than ${SEED_MS_MAX} ms` : `its process ended with ${code}`
   return {
     problems: [{ name: 'broken', where: `seed ${task.seed}`, text }],

@@ -6,7 +6,7 @@ import { KafkaError } from '../../../src/client/client-error.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { OutgoingInstalls } from '../../../src/replication/catch-up/outgoing-installs.ts'
 import { type Client, unlessTransient } from '../client/client.ts'
-import { loadProducts } from '../cluster/builds.ts'
+import { loadServerBuilds } from '../cluster/builds.ts'
 import { requireLatestLevel, upgradeAll } from '../faults/upgrades.ts'
 import type { FeatureRun } from '../world/feature.ts'
 import { textOf } from '../world/problems.ts'
@@ -22,7 +22,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
   const { seed, log, bug, without } = options
   const simulation = new Simulation(seed, log === undefined ? {} : { log })
   const { spec, plan, features, counters } = planSeed(simulation.chance.split('plan'), options)
-  const world = new World({ simulation, spec, plan, without, products: await loadProducts(plan.release) })
+  const world = new World({ simulation, spec, plan, without, products: await loadServerBuilds(plan.release) })
   const { cluster } = world
   for (const name of counters) world.count(name, 0)
   try {

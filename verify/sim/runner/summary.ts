@@ -4,13 +4,13 @@ import type { BuildCount } from '../cluster/builds.ts'
 import type { ProfileName } from '../profiles.ts'
 import type { Bug } from '../world/bug.ts'
 import type { Problem } from '../world/problems.ts'
-import type { Planned } from '../world/world.ts'
+import type { OmittableFault } from '../world/world.ts'
 
 /** How often each interesting thing happened. A zero shows that a run proves nothing about it. */
 export type Coverage = Readonly<Record<string, number>>
 
 /** A seed as the command line names it. */
-export interface Task {
+export interface SeedTask {
   readonly seed: number
   readonly mode: ProfileName
   /** Overrides the profile's features. */
@@ -22,7 +22,7 @@ export interface Task {
   readonly bug?: string | undefined
 }
 
-export interface SeedOptions extends Omit<Task, 'bug'> {
+export interface SeedOptions extends Omit<SeedTask, 'bug'> {
   readonly bug?: Bug | undefined
   /** The indexes of planned faults that are left out. */
   readonly without?: ReadonlySet<number>
@@ -42,7 +42,7 @@ export interface Summary {
 
 export interface SeedResult extends Summary {
   /** The planned faults, which `--without` can omit. */
-  readonly planned: readonly Planned[]
+  readonly planned: readonly OmittableFault[]
   /** What happened, line by line. */
   readonly story: readonly string[]
 }
@@ -54,7 +54,7 @@ export function summarize({ planned: _planned, story: _story, problems, ...count
 }
 
 /** The command that runs the seed again. */
-export function commandFor({ seed, mode, features, nodes, builds, bug }: Task): string {
+export function commandFor({ seed, mode, features, nodes, builds, bug }: SeedTask): string {
   const given = Object.entries({ features: features?.join(), nodes, builds, bug })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => ` --${name} ${value}`)

@@ -3,7 +3,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { BUGS } from '../profiles.ts'
 import { runSeed } from './run.ts'
-import { summarize, type Task } from './summary.ts'
+import { summarize, type SeedTask } from './summary.ts'
 
 // Capturing stacks is slow, and most errors are expected ones. Running a failed seed alone reproduces its error with the stack.
 Error.stackTraceLimit = 0
@@ -12,7 +12,7 @@ Error.stackTraceLimit = 0
 // less than that. Other V8 versions may not know the flag.
 if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-count-for-turbofan=15000')
 
-process.on('message', (task: Task) => {
+process.on('message', (task: SeedTask) => {
   const bug = BUGS.find(({ name }) => name === task.bug)
   runSeed({ ...task, bug }).then(
     (result) => process.send?.(summarize(result)),

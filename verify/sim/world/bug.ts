@@ -4,7 +4,7 @@ import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
 import type { ReleasedVersion } from '../../../harness/released/releases.ts'
 import type { EnvWrap } from '../cluster/node.ts'
-import type { Needs } from './feature.ts'
+import type { SeedConstraints } from './feature.ts'
 
 export interface Bug {
   readonly name: string
@@ -17,7 +17,7 @@ export interface Bug {
   readonly nodes?: number
   /** The released build that must run alongside the current one. Only the current build has the bug. */
   readonly builds?: ReleasedVersion
-  readonly needs?: Needs
+  readonly needs?: SeedConstraints
   /** Set if the `short` profile ends too early to show the bug. */
   readonly mode?: 'full'
 }

@@ -3,7 +3,7 @@
 import type { NewTopic } from '../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { BuildCount } from '../cluster/builds.ts'
-import type { Conditions, Plan, Wanted } from '../cluster/plan.ts'
+import type { PlanConditions, Plan, PlanOverrides } from '../cluster/plan.ts'
 import type { LinkConditions } from '../features/link/plan.ts'
 import type { MembershipConditions } from '../features/membership/plan.ts'
 import type { OperatorConditions } from '../features/operators/plan.ts'
@@ -11,14 +11,14 @@ import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
 
 /** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
-export type Needs = Conditions & LinkConditions & MembershipConditions & OperatorConditions
+export type SeedConstraints = PlanConditions & LinkConditions & MembershipConditions & OperatorConditions
 
 /** The inputs from which a seed's plans are drawn. */
 export interface SeedSpec {
   readonly seed: number
   readonly nodes: number | undefined
   readonly builds: BuildCount | undefined
-  readonly needs: Needs
+  readonly needs: SeedConstraints
 }
 
 export interface Feature {
@@ -32,11 +32,11 @@ export interface Feature {
   readonly releases?: 'all' | 'recent'
   /** Set if the feature can also run without the main cluster, on its own clusters. */
   readonly isStandalone?: true
-  readonly needs?: Needs
+  readonly needs?: SeedConstraints
   /** Broker configs of the main cluster. */
   configs?(spec: SeedSpec): Readonly<Record<string, string>>
   /** Overrides the cluster for which the profile's plan is drawn, for a feature whose `plan` then sets the nodes and builds. */
-  wants?(spec: SeedSpec): Wanted
+  wants?(spec: SeedSpec): PlanOverrides
   /** Changes the main cluster's plan, for example to add faults. `chance` has drawn the plan so far. */
   plan?(plan: Plan, chance: Prng, spec: SeedSpec): Plan
   /** Called before any node starts, so it can install invariants (`World.instrument`). */

@@ -3,10 +3,10 @@
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
 import { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { Client } from '../client/client.ts'
-import type { Products } from '../cluster/builds.ts'
+import type { ServerBuilds } from '../cluster/builds.ts'
 import { MainCluster } from '../cluster/main-cluster.ts'
 import type { AimedFault, Plan } from '../cluster/plan.ts'
-import { Invariants } from '../invariants/raft.ts'
+import { RaftInvariants } from '../invariants/raft.ts'
 import type { FeatureGroup, FeatureTopic, SeedSpec } from './feature.ts'
 import { type Problem, textOf } from './problems.ts'
 
@@ -16,7 +16,7 @@ const PROBLEMS_PER_NAME_MAX = 50
 const POLL_MS = 20
 
 /** A fault that `--without` can leave out. */
-export interface Planned {
+export interface OmittableFault {
   readonly index: number
   readonly name: string
   readonly atMs: number
@@ -26,7 +26,7 @@ export interface WorldOptions {
   readonly simulation: Simulation
   readonly spec: SeedSpec
   readonly plan: Plan
-  readonly products: Products
+  readonly products: ServerBuilds
   /** The indexes of the faults to leave out. */
   readonly without: ReadonlySet<number> | undefined
 }
@@ -37,12 +37,12 @@ export class World {
   /** The main cluster's plan. It has no nodes if every feature brings its own clusters. */
   readonly plan: Plan
   readonly cluster: MainCluster
-  readonly invariants: Invariants
+  readonly invariants: RaftInvariants
   readonly problems: Problem[] = []
   /** A chronological log of the run, for debugging a seed. */
   readonly story: string[] = []
   readonly coverage: Record<string, number> = {}
-  readonly planned: Planned[] = []
+  readonly planned: OmittableFault[] = []
   /** The topics and groups that the features have declared. */
   readonly topics: FeatureTopic[] = []
   readonly groups: FeatureGroup[] = []
@@ -74,7 +74,7 @@ export class World {
     this.spec = spec
     this.#without = without
     this.plan = { ...plan, faults: this.keep(plan.faults), aimed: this.keep(plan.aimed) }
-    this.invariants = new Invariants((problem) => this.report(problem))
+    this.invariants = new RaftInvariants((problem) => this.report(problem))
     this.cluster = new MainCluster(this, products)
   }
 
@@ -102,7 +102,7 @@ export class World {
   }
 
   /** Returns the faults that were not left out, and lists them for `--shrink`. */
-  keep<T extends Planned>(faults: readonly T[]): T[] {
+  keep<T extends OmittableFault>(faults: readonly T[]): T[] {
     const kept = faults.filter(({ index }) => this.#without?.has(index) !== true)
     this.planned.push(...kept)
     return kept

@@ -1,7 +1,7 @@
 // Serves the chaos test reports that are stored on disk.
 
 import { ApiError } from '../../errors.ts'
-import type { Handlers, Here } from '../here.ts'
+import type { Handlers, ApiContext } from '../here.ts'
 import type { chaosOperations } from '../operations/chaos.ts'
 
 export const chaosHandlers: Handlers<typeof chaosOperations> = {
@@ -13,7 +13,7 @@ export const chaosHandlers: Handlers<typeof chaosOperations> = {
   chaosPage: ({ params: { id } }, here) => read(here, id, 'html'),
 }
 
-async function read({ reports }: Here, id: string, as: 'json' | 'html'): Promise<string> {
+async function read({ reports }: ApiContext, id: string, as: 'json' | 'html'): Promise<string> {
   const text = await reports.read(id, as)
   if (text === undefined) throw new ApiError('NOT_FOUND', `there is no report ${id} on this node`)
   return text

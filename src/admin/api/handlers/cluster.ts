@@ -1,38 +1,42 @@
 // Handlers for cluster status and partition leadership, served from this node's own view.
 
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
 import type { AdminResult } from '../../cluster-admin.ts'
-import { type PageRequest, pageOf, statusOf } from '../../cluster-status.ts'
-import { notAllowed } from '../access.ts'
+import { type PageRequest, partitionPageOf, computeClusterStatus } from '../../cluster-status.ts'
+import { authorizationError } from '../access.ts'
 import type { Handlers } from '../here.ts'
 import type { clusterOperations } from '../operations/cluster.ts'
 import { mayDescribeTopic } from '../visible.ts'
 
 export const clusterHandlers: Handlers<typeof clusterOperations> = {
   cluster: async ({ query }, { admin, timers }, may) => {
-    const status = await statusOf(admin, timers)
+    const status = await computeClusterStatus(admin, timers)
     if (!query.partitions) return status
     const { topic, limit } = query
     const shows = (name: string): boolean => mayDescribeTopic(may, name)
     if (topic !== undefined && !shows(topic)) {
-      throw notAllowed(AclOperation.describe, AclResource.topic, topic)
+      throw authorizationError(AclOperation.describe, AclResource.topic, topic)
     }
-    return { ...status, page: await pageOf(admin, timers, { topic, limit, shows, after: afterOf(query.after) }) }
+    return {
+      ...status,
+      page: await partitionPageOf(admin, timers, { topic, limit, shows, after: afterOf(query.after) }),
+    }
   },
 
   transferLeader: async ({ body: { topic, partition, to } }, { admin }) =>
-    valueOf(await admin.transferLeader({ topic, partition, ...(to === undefined ? {} : { to }) })),
+    unwrapAdminResult(await admin.transferLeader({ topic, partition, ...(to === undefined ? {} : { to }) })),
 
-  drain: async ({ body: { node, undo } }, { admin }) => valueOf(await (undo ? admin.undrain(node) : admin.drain(node))),
+  drain: async ({ body: { node, undo } }, { admin }) =>
+    unwrapAdminResult(await (undo ? admin.undrain(node) : admin.drain(node))),
 
-  upgrade: async ({ body: { dryRun } }, { admin }) => valueOf(await admin.upgrade({ dryRun })),
+  upgrade: async ({ body: { dryRun } }, { admin }) => unwrapAdminResult(await admin.upgrade({ dryRun })),
 
   metadataCopy: ({ query: { after, secrets } }, { admin }, _may, { who }) => {
     if (secrets && who.by === 'nothing' && who.ways.length > 0) {
       throw new ApiError('UNAUTHORIZED', 'secrets require authentication: log in, or send the token of http.token.file')
     }
-    const { clusterId, offset, open, secret, deletedTopics } = valueOf(admin.metadataCopy({ secrets }))
+    const { clusterId, offset, open, secret, deletedTopics } = unwrapAdminResult(admin.metadataCopy({ secrets }))
     if (offset === after) return { clusterId, offset, metadata: null }
     return {
       clusterId,
@@ -44,17 +48,17 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
   },
 
   losses: async (_, { losses }, may) => {
-    const all = known(await losses.losses())
+    const all = requireControllerView(await losses.losses())
     // A caller that may accept data loss must see every affected partition, just as ElectLeaders names them all.
-    if (may(AclOperation.alter, AclResource.cluster, CLUSTER_NAME)) return all
+    if (may(AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return all
     return { ...all, partitions: all.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)) }
   },
-  acceptLoss: async ({ body }, { losses }) => known(await losses.acceptLoss(body)),
+  acceptLoss: async ({ body }, { losses }) => requireControllerView(await losses.acceptLoss(body)),
 }
 
 const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
 
-function known<T>(answer: T | undefined): T {
+function requireControllerView<T>(answer: T | undefined): T {
   if (answer !== undefined) return answer
   throw new ApiError('NO_LEADER', 'this node has not heard from the controller yet; try again')
 }
@@ -68,7 +72,7 @@ function afterOf(text: string | undefined): PageRequest['after'] {
   return { topic: match[1] ?? '', partition: Number(match[2]) }
 }
 
-export function valueOf<T>(result: AdminResult<T>): T {
+export function unwrapAdminResult<T>(result: AdminResult<T>): T {
   if (result.ok) return result.value
   const { code, message, nodeId } = result.error
   throw new ApiError(code, message, nodeId === undefined ? {} : { more: { node: nodeId } })

@@ -10,12 +10,12 @@ import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import type { ResponseOf } from '../../../protocol/message.ts'
 import { describeConfigs } from '../../../protocol/messages/describe-configs.ts'
 import { ApiError } from '../../errors.ts'
-import type { Handlers, Here } from '../here.ts'
+import type { Handlers, ApiContext } from '../here.ts'
 import { byCodeUnit } from '../../names.ts'
-import type { AnswerOf } from '../operation.ts'
+import type { OperationResponse } from '../operation.ts'
 import type { configOperations } from '../operations/configs.ts'
 
-type Configs = AnswerOf<(typeof configOperations)['configs']>
+type Configs = OperationResponse<(typeof configOperations)['configs']>
 type Entry = Configs['configs'][number]
 type Described = ResponseOf<typeof describeConfigs>['results'][number]['configs'][number]
 
@@ -57,21 +57,21 @@ function changesOf(body: {
   return Object.fromEntries(changes)
 }
 
-async function ofTopic({ kafka }: Here, name: string): Promise<Configs> {
+async function ofTopic({ kafka }: ApiContext, name: string): Promise<Configs> {
   return describe(await kafka.cluster.anyConnection(), { type: 'topic', name })
 }
 
-async function ofGroup({ kafka }: Here, name: string): Promise<Configs> {
+async function ofGroup({ kafka }: ApiContext, name: string): Promise<Configs> {
   return describe(await kafka.cluster.anyConnection(), { type: 'group', name })
 }
 
 /** Queries the node itself, because only that node knows its static configs. */
-async function ofNode(here: Here, node = here.admin.view().nodeId): Promise<Configs> {
+async function ofNode(here: ApiContext, node = here.admin.view().nodeId): Promise<Configs> {
   const connection = await here.kafka.cluster.connectionTo(addressOf(here, node))
   return describe(connection, { type: 'broker', name: String(node) })
 }
 
-function addressOf({ admin, kafka }: Here, node: number) {
+function addressOf({ admin, kafka }: ApiContext, node: number) {
   const { nodes } = admin.view()
   if (!nodes.some(({ nodeId }) => nodeId === node)) {
     const ids = nodes.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)

@@ -3,48 +3,48 @@
 import { deleteGroup, findGroup } from '../../../client/admin/groups.ts'
 import { Coordinator } from '../../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/consumer/group-offsets.ts'
-import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
-import { notAllowed } from '../access.ts'
-import { exists, listGroupsOf, stateOf, summariesOf } from '../group-facts.ts'
+import { authorizationError } from '../access.ts'
+import { partitionExists, listGroupsOf, parseGroupState, fetchGroupSummaries } from '../group-facts.ts'
 import { offsetRowsOf, queueTotals } from '../group-offsets.ts'
-import type { Handlers, Here } from '../here.ts'
-import { sumOfKnown, uncommittedOf } from '../lag.ts'
+import type { Handlers, ApiContext } from '../here.ts'
+import { sumOfKnown, fetchUncommittedTotals } from '../lag.ts'
 import {
   allPartitions,
   checkPartitions,
-  extentsOf,
+  fetchPartitionExtents,
   noLeader,
   offsetsAt,
-  untilAllTold,
-  untilComplete,
+  retryUntilAllReported,
+  retryUntilComplete,
 } from '../leaders.ts'
-import type { AnswerOf, May, OperationInput } from '../operation.ts'
+import type { OperationResponse, IsAuthorized, OperationInput } from '../operation.ts'
 import type { groupOperations } from '../operations/groups.ts'
 import { pageOfNames } from '../pages.ts'
 import { timeOf } from '../times.ts'
 import { mayDescribeGroup, mayDescribeTopic } from '../visible.ts'
 
 type Operations = typeof groupOperations
-type GroupDetail = AnswerOf<Operations['group']>
+type GroupDetail = OperationResponse<Operations['group']>
 type Reset = OperationInput<Operations['resetOffsets']>['body']
 
 export const groupHandlers: Handlers<Operations> = {
   groups: async ({ query }, here, may) => {
     const { topic } = query
     if (topic !== undefined && !may(AclOperation.describe, AclResource.topic, topic)) {
-      throw notAllowed(AclOperation.describe, AclResource.topic, topic)
+      throw authorizationError(AclOperation.describe, AclResource.topic, topic)
     }
-    return untilComplete(here, async () => {
+    return retryUntilComplete(here, async () => {
       const list = await listGroupsOf(here)
       const { complete } = list
       if (topic !== undefined) return readersOf(here, describable(list.coordinators, may), { complete, may }, query)
-      const coordinators = known(list.coordinators, may)
+      const coordinators = listableGroups(list.coordinators, may)
       const { items, next, total } = await pageOfNames(new Turns(here.timers), coordinators.keys(), query)
-      const rows = await summariesOf(here, items, coordinators, { may })
+      const rows = await fetchGroupSummaries(here, items, coordinators, { may })
       return { groups: rows.groups, next, total, complete: complete && rows.complete }
     })
   },
@@ -55,7 +55,7 @@ export const groupHandlers: Handlers<Operations> = {
 
   resetOffsets: async ({ params: { id }, body }, here, may) => {
     if (!may(AclOperation.read, AclResource.topic, body.topic)) {
-      throw notAllowed(AclOperation.read, AclResource.topic, body.topic)
+      throw authorizationError(AclOperation.read, AclResource.topic, body.topic)
     }
     const { cluster } = here.kafka
     const coordinator = new Coordinator(cluster, id)
@@ -75,7 +75,7 @@ export const groupHandlers: Handlers<Operations> = {
     const current = isShare
       ? (await findShareOffsets(cluster, id)).map((one) => ({ ...one, offset: one.startOffset }))
       : await fetchCommitted(coordinator, id, wanted, timeoutMs)
-    const before = new Map(current.map((one) => [keyOf(one), one.offset]))
+    const before = new Map(current.map((one) => [clientPartitionKey(one), one.offset]))
     const targets = await targetsOf(here, wanted, body.to)
     // Commit in batches, so that no request blocks the coordinator for long. Retrying is safe.
     for (let at = 0; at < targets.length && !dryRun; at += COMMITTED_AT_ONCE) {
@@ -83,35 +83,41 @@ export const groupHandlers: Handlers<Operations> = {
       if (isShare) await resetShareOffsets(cluster, id, some)
       else await commitOffsets(coordinator, id, some, NO_MEMBER, timeoutMs)
     }
-    return { offsets: targets.map(({ offset, ...at }) => ({ ...at, from: before.get(keyOf(at)) ?? null, to: offset })) }
+    return {
+      offsets: targets.map(({ offset, ...at }) => ({
+        ...at,
+        from: before.get(clientPartitionKey(at)) ?? null,
+        to: offset,
+      })),
+    }
   },
 }
 
 /** Returns the groups that the caller may list: all of them if it has Describe on the cluster. */
-function known(coordinators: ReadonlyMap<string, number>, may: May): ReadonlyMap<string, number> {
+function listableGroups(coordinators: ReadonlyMap<string, number>, may: IsAuthorized): ReadonlyMap<string, number> {
   const { describe } = AclOperation
-  if (may(describe, AclResource.cluster, CLUSTER_NAME)) return coordinators
+  if (may(describe, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return coordinators
   return describable(coordinators, may)
 }
 
-function describable(coordinators: ReadonlyMap<string, number>, may: May): ReadonlyMap<string, number> {
+function describable(coordinators: ReadonlyMap<string, number>, may: IsAuthorized): ReadonlyMap<string, number> {
   return new Map([...coordinators].filter(([id]) => mayDescribeGroup(may, id)))
 }
 
-type List = AnswerOf<Operations['groups']>
+type List = OperationResponse<Operations['groups']>
 
 /** Lists the groups that consume a topic. Every group must be queried before the result can be paginated. */
 async function readersOf(
-  here: Here,
+  here: ApiContext,
   coordinators: ReadonlyMap<string, number>,
-  { complete, may }: { readonly complete: boolean; readonly may: May },
+  { complete, may }: { readonly complete: boolean; readonly may: IsAuthorized },
   query: OperationInput<Operations['groups']>['query'],
 ): Promise<List> {
   const { search, after, limit, topic } = query
   const turns = new Turns(here.timers)
   const all = { search, limit: coordinators.size + 1 }
   const { items } = await pageOfNames(turns, coordinators.keys(), all)
-  const rows = await summariesOf(here, items, coordinators, { may, topic })
+  const rows = await fetchGroupSummaries(here, items, coordinators, { may, topic })
   const rest = rows.groups.filter(({ id }) => after === undefined || id > after)
   const groups = rest.slice(0, limit)
   return {
@@ -124,20 +130,20 @@ async function readersOf(
 
 const COMMITTED_AT_ONCE = 500
 
-async function detailOf(here: Here, id: string, may: May): Promise<GroupDetail> {
+async function detailOf(here: ApiContext, id: string, may: IsAuthorized): Promise<GroupDetail> {
   const coordinator = new Coordinator(here.kafka.cluster, id)
   const group = await findGroup(here.kafka.cluster, id, coordinator)
   if (group === undefined) throw new ApiError('GROUP_ID_NOT_FOUND', `there is no group ${id}`)
   const visible = <T extends TopicPartition>(list: readonly T[]): T[] =>
     list.filter(({ topic }) => mayDescribeTopic(may, topic))
   const offsets = visible(await offsetRowsOf(here, group, coordinator))
-  const started = offsets.filter((one) => one.committed !== null && exists(here, one))
-  const omitted = offsets.filter((one) => one.committed === null && exists(here, one))
-  const uncommitted = await uncommittedOf(here, omitted)
+  const started = offsets.filter((one) => one.committed !== null && partitionExists(here, one))
+  const omitted = offsets.filter((one) => one.committed === null && partitionExists(here, one))
+  const uncommitted = await fetchUncommittedTotals(here, omitted)
   return {
     id,
     type: group.type,
-    state: stateOf(group.state),
+    state: parseGroupState(group.state),
     protocol: group.protocol,
     members: group.members.length,
     coordinator: coordinator.nodeId ?? null,
@@ -161,8 +167,8 @@ async function detailOf(here: Here, id: string, may: May): Promise<GroupDetail> 
 }
 
 function isSameSet(a: readonly TopicPartition[], b: readonly TopicPartition[]): boolean {
-  const keys = new Set(a.map(keyOf))
-  return a.length === b.length && b.every((one) => keys.has(keyOf(one)))
+  const keys = new Set(a.map(clientPartitionKey))
+  return a.length === b.length && b.every((one) => keys.has(clientPartitionKey(one)))
 }
 
 /** Returns undefined for all partitions. Throws ApiError. */
@@ -174,19 +180,22 @@ function partitionsOf({ to, partitions }: Reset): readonly number[] | undefined 
 }
 
 async function targetsOf(
-  here: Here,
+  here: ApiContext,
   partitions: readonly TopicPartition[],
   to: Reset['to'],
 ): Promise<(TopicPartition & { readonly offset: number })[]> {
   const timeMs = typeof to === 'object' && 'time' in to ? timeOf(to.time, 'to.time') : undefined
-  const [extents, atTime] = await untilAllTold(here, partitions.length, () =>
-    Promise.all([extentsOf(here, partitions), timeMs === undefined ? undefined : offsetsAt(here, partitions, timeMs)]),
+  const [extents, atTime] = await retryUntilAllReported(here, partitions.length, () =>
+    Promise.all([
+      fetchPartitionExtents(here, partitions),
+      timeMs === undefined ? undefined : offsetsAt(here, partitions, timeMs),
+    ]),
   )
   const listed = typeof to === 'object' && 'offsets' in to ? to.offsets : []
   const offsets = new Map(listed.map(({ partition, offset }) => [partition, offset]))
   return partitions.map((at) => {
-    const extent = extents.get(keyOf(at))
-    const found = atTime?.get(keyOf(at))
+    const extent = extents.get(clientPartitionKey(at))
+    const found = atTime?.get(clientPartitionKey(at))
     if (extent === undefined || (atTime !== undefined && found === undefined)) {
       throw noLeader(at)
     }

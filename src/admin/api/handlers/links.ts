@@ -1,7 +1,7 @@
 // Linked topics, from this node's metadata.
 
 import { Turns } from '../../../env/turns.ts'
-import { visibleProblems } from '../../../security/link-problems.ts'
+import { visibleLinkProblems } from '../../../security/link-problems.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { Handlers } from '../here.ts'
 import { LINK_PROBLEMS_MAX, type linkOperations } from '../operations/links.ts'
@@ -19,7 +19,7 @@ export const linkHandlers: Handlers<typeof linkOperations> = {
       topics.push({ ...status, problems: status.problems.slice(0, LINK_PROBLEMS_MAX) })
       await turns.take(status.partitions)
     }
-    const problems = visibleProblems(links.problems(), may).map((one) => ({ ...one, names: [...one.names] }))
+    const problems = visibleLinkProblems(links.problems(), may).map((one) => ({ ...one, names: [...one.names] }))
     const sources = new Set(topics.flatMap((one) => (one.state === 'promoted' ? [] : one.sourceClusterId)))
     const unreportedSources = [...sources].filter((id) => !links.hasReport(id))
     return { topics, next, total, problems, unreportedSources }

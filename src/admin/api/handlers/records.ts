@@ -1,19 +1,19 @@
 // Handlers for the message browser: reading and filtering records, and producing a record.
 
 import { LINK_LEDGER_TOPIC } from '../../../base/link-status.ts'
-import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
+import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
-import { type Handlers, type Here, withScanSlot } from '../here.ts'
-import { widenedToHold } from '../latest-ranges.ts'
+import { type Handlers, type ApiContext, withScanSlot } from '../here.ts'
+import { extendRangesToCount } from '../latest-ranges.ts'
 import {
   allPartitions,
   checkPartitions,
   type PartitionExtent,
-  extentsOf,
+  fetchPartitionExtents,
   noLeader,
   offsetsAt,
-  untilAllTold,
+  retryUntilAllReported,
 } from '../leaders.ts'
 import type { OperationInput } from '../operation.ts'
 import { RECORDS_DEFAULT, type recordOperations } from '../operations/records.ts'
@@ -30,7 +30,7 @@ type Query = OperationInput<(typeof recordOperations)['records']>['query']
 export const recordHandlers: Handlers<typeof recordOperations> = {
   records: async ({ params: { name: topic }, query }, here, _may, _visit, meter, requester) => {
     const start = startOf(query)
-    const partitions = chosen(here, topic, { query, start })
+    const partitions = selectedPartitions(here, topic, { query, start })
     const filter = new RecordFilter(query)
     let matched = 0
     const formats = { key: query.keyFormat, value: query.valueFormat }
@@ -44,7 +44,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const { ranges, result, decoded } = await withScanSlot(here, async () => {
       meter.beginFetch()
       const found = await rangesOf(here, partitions, { query, start })
-      const ranges = start.kind === 'latest' ? await widenedToHold(here, topic, found, start.count) : found
+      const ranges = start.kind === 'latest' ? await extendRangesToCount(here, topic, found, start.count) : found
       const result = await scanRecords(here, {
         topic,
         partitions: ranges,
@@ -118,8 +118,8 @@ function startOf({ offset, time, from, latest, limit, before, partition }: Query
   return { kind: 'from', offsets: parseOffsets(from) }
 }
 
-function chosen(
-  here: Here,
+function selectedPartitions(
+  here: ApiContext,
   topic: string,
   { query, start }: { readonly query: Query; readonly start: Start },
 ): readonly TopicPartition[] {
@@ -131,21 +131,21 @@ function chosen(
 
 /** Returns the offset range to read in each partition. Throws ApiError if a leader does not respond. */
 async function rangesOf(
-  here: Here,
+  here: ApiContext,
   partitions: readonly TopicPartition[],
   { query, start }: { readonly query: Query; readonly start: Start },
 ): Promise<ReadRange[]> {
   const untilMs = query.until === undefined ? undefined : timeOf(query.until, 'until')
-  const [extents, begins, ends] = await untilAllTold(here, partitions.length, () =>
+  const [extents, begins, ends] = await retryUntilAllReported(here, partitions.length, () =>
     Promise.all([
-      extentsOf(here, partitions, query.isolation),
+      fetchPartitionExtents(here, partitions, query.isolation),
       start.kind === 'time' ? offsetsAt(here, partitions, start.timeMs, query.isolation) : undefined,
       untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs, query.isolation),
     ]),
   )
   const ranges: ReadRange[] = []
   for await (const at of new Turns(here.timers).each(partitions)) {
-    const key = keyOf(at)
+    const key = clientPartitionKey(at)
     const extent = extents.get(key)
     const begin = begins === undefined ? 0 : begins.get(key)
     const end = ends === undefined ? -1 : ends.get(key)

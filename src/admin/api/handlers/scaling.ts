@@ -1,15 +1,15 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
 import { votingNodes } from '../../../controller/reassignment/membership.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
-import { requireDone } from '../../scaling/results.ts'
-import type { BalanceReport, NamingOptions } from '../../scaling/scaling-admin.ts'
+import { throwIfCommandFailed } from '../../scaling/results.ts'
+import type { BalanceReport, TopicVisibilityOptions } from '../../scaling/scaling-admin.ts'
 import { type Handlers, withScanSlot } from '../here.ts'
-import type { May } from '../operation.ts'
+import type { IsAuthorized } from '../operation.ts'
 import type { scalingOperations } from '../operations/scaling.ts'
 import { mayDescribeTopic } from '../visible.ts'
-import { valueOf } from './cluster.ts'
+import { unwrapAdminResult } from './cluster.ts'
 
 export const scalingHandlers: Handlers<typeof scalingOperations> = {
   reassignments: async ({ query: { topic, limit } }, { admin: { scaling } }, may) => {
@@ -21,7 +21,7 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
   reassign: async ({ body }, { controller }) => {
     const replicas = votingNodes(controller.image, body)
     const [result] = await controller.alterReassignments([body])
-    requireDone(result!)
+    throwIfCommandFailed(result!)
     return { replicas }
   },
 
@@ -29,34 +29,34 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
     if (topic === undefined && partition !== undefined) {
       throw new ApiError('BAD_REQUEST', '"partition" needs "topic"')
     }
-    return valueOf(await scaling.cancelReassignments({ topic, partition }, naming(may)))
+    return unwrapAdminResult(await scaling.cancelReassignments({ topic, partition }, naming(may)))
   },
 
   balancePlan: async ({ query: { limit } }, here, may) => {
     const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: false }))
-    return { ...listed(valueOf(plan), may, limit), ...denials(may) }
+    return { ...listed(unwrapAdminResult(plan), may, limit), ...denials(may) }
   },
 
   balance: async ({ body: { limit } }, here, may) => {
     const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: true, ...naming(may) }))
-    return listed(valueOf(plan), may, limit)
+    return listed(unwrapAdminResult(plan), may, limit)
   },
 
   removal: async ({ query: { node, machine, waitMs, limit } }, { admin: { scaling } }, may) => {
-    const report = valueOf(await scaling.removal(node, { machine, waitMs, ...naming(may) }))
+    const report = unwrapAdminResult(await scaling.removal(node, { machine, waitMs, ...naming(may) }))
     return { ...listed(report, may, limit), ...denials(may) }
   },
 
   removeNode: async ({ body: { node, machine, undo } }, { admin: { scaling } }, may) => {
     const options = { machine, ...naming(may) }
-    return valueOf(await (undo ? scaling.keepNode(node, options) : scaling.removeNode(node, options)))
+    return unwrapAdminResult(await (undo ? scaling.keepNode(node, options) : scaling.removeNode(node, options)))
   },
 }
 
-const naming = (may: May): NamingOptions => ({ mayName: (topic) => mayDescribeTopic(may, topic) })
+const naming = (may: IsAuthorized): TopicVisibilityOptions => ({ mayName: (topic) => mayDescribeTopic(may, topic) })
 
-function denials(may: May): Pick<BalanceReport, 'deniedOperations'> {
-  const lacks = (operation: AclOperation): boolean => !may(operation, AclResource.cluster, CLUSTER_NAME)
+function denials(may: IsAuthorized): Pick<BalanceReport, 'deniedOperations'> {
+  const lacks = (operation: AclOperation): boolean => !may(operation, AclResource.cluster, CLUSTER_RESOURCE_NAME)
   const deniedOperations = [
     ...(lacks(AclOperation.alter) ? (['Alter'] as const) : []),
     ...(lacks(AclOperation.alterConfigs) ? (['AlterConfigs'] as const) : []),
@@ -66,7 +66,7 @@ function denials(may: May): Pick<BalanceReport, 'deniedOperations'> {
 
 function listed<Answer extends { readonly moves: readonly { readonly topic: string }[] }>(
   answer: Answer,
-  may: May,
+  may: IsAuthorized,
   limit: number,
 ): Answer {
   const moves: Answer['moves'][number][] = []

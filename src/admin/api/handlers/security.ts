@@ -6,26 +6,26 @@ import { alterQuotas, listQuotas } from '../../../client/admin/quotas.ts'
 import { listUsers, removeUser, setPassword } from '../../../client/admin/users.ts'
 import {
   type AclBinding,
-  operationName,
+  aclOperationName,
   PatternType,
   Permission,
   resourceName,
   ACL_OPERATIONS,
-  WILDCARD,
+  ACL_WILDCARD,
 } from '../../../security/acl-binding.ts'
 import { ANY_ACL } from '../../../security/acl-index.ts'
 import type { QuotaEntity } from '../../../security/client-quota.ts'
 import { AclResource } from '../../../security/rights.ts'
-import { ruleHost } from '../../../security/rule-host.ts'
-import { whyUnmatchable } from '../../../security/unmatchable-acl.ts'
+import { normalizeAclHost } from '../../../security/rule-host.ts'
+import { unmatchableAclProblem } from '../../../security/unmatchable-acl.ts'
 import { ApiError } from '../../errors.ts'
-import type { Handlers, Here } from '../here.ts'
-import type { AnswerOf } from '../operation.ts'
+import type { Handlers, ApiContext } from '../here.ts'
+import type { OperationResponse } from '../operation.ts'
 import type { securityOperations } from '../operations/security.ts'
 
 type Operations = typeof securityOperations
-type AclJson = AnswerOf<Operations['acls']>['acls'][number]
-type EntityJson = AnswerOf<Operations['quotas']>['quotas'][number]['entity']
+type AclJson = OperationResponse<Operations['acls']>['acls'][number]
+type EntityJson = OperationResponse<Operations['quotas']>['quotas'][number]['entity']
 
 export const securityHandlers: Handlers<Operations> = {
   users: async (_input, { kafka }) => ({ users: await listUsers(kafka.cluster) }),
@@ -33,7 +33,7 @@ export const securityHandlers: Handlers<Operations> = {
   createUser: async ({ body }, here) => {
     checkUnicode(body)
     const { name, password } = body
-    if (name === WILDCARD) {
+    if (name === ACL_WILDCARD) {
       throw new ApiError('BAD_REQUEST', 'in ACLs, * means every user; choose another name')
     }
     if (await hasUser(here, name)) {
@@ -57,7 +57,7 @@ export const securityHandlers: Handlers<Operations> = {
 
   createAcl: async ({ body }, { kafka }) => {
     const binding = bindingOf(body.acl)
-    const unmatchable = whyUnmatchable(binding)
+    const unmatchable = unmatchableAclProblem(binding)
     if (unmatchable !== undefined) throw new ApiError('INVALID_REQUEST', unmatchable)
     await addAcls(kafka.cluster, [binding])
     return { acl: aclJson(binding) }
@@ -84,7 +84,7 @@ export const securityHandlers: Handlers<Operations> = {
   },
 }
 
-async function hasUser({ kafka }: Here, name: string): Promise<boolean> {
+async function hasUser({ kafka }: ApiContext, name: string): Promise<boolean> {
   return (await listUsers(kafka.cluster)).some((user) => user.name === name)
 }
 
@@ -107,7 +107,7 @@ function aclJson(binding: AclBinding): AclJson {
     principal: binding.principal,
     host: binding.host,
     permission: binding.permission === Permission.allow ? 'allow' : 'deny',
-    operation: operationName(binding.operation) as AclJson['operation'],
+    operation: aclOperationName(binding.operation) as AclJson['operation'],
     resource: resourceName(binding.resourceType) as AclJson['resource'],
     name: binding.resourceName,
     prefix: binding.patternType === PatternType.prefixed,
@@ -120,7 +120,7 @@ function bindingOf(acl: AclJson): AclBinding {
   assert(operation !== undefined, 'the schema admits only known operations')
   return {
     principal: acl.principal,
-    host: ruleHost(acl.host),
+    host: normalizeAclHost(acl.host),
     permission: Permission[acl.permission],
     operation,
     resourceType: AclResource[acl.resource],

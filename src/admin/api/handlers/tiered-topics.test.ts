@@ -8,9 +8,9 @@ import { Cluster } from '../../../client/cluster.ts'
 import { Producer } from '../../../client/producer/producer.ts'
 import { logIdOf } from '../../../controller/metadata/metadata-image.ts'
 import { NodeClusterAdmin } from '../../node-cluster-admin.ts'
-import { hereWith } from '../../testing/here-with.ts'
-import type { Here } from '../here.ts'
-import type { Visit } from '../operation.ts'
+import { testApiContext } from '../../testing/here-with.ts'
+import type { ApiContext } from '../here.ts'
+import type { CallerIdentity } from '../operation.ts'
 import { topicOperations } from '../operations/topics.ts'
 import { topicHandlers } from './topics.ts'
 
@@ -18,7 +18,7 @@ const epoch = asLeaderEpoch(1)
 
 let rig: Rig
 let kafka: Cluster
-let here: Here
+let here: ApiContext
 
 before(async () => {
   rig = await openRig({ configs: { 'chronik.object.store': 'file:///objects' }, advertisedHost: '127.0.0.1' })
@@ -42,8 +42,8 @@ before(async () => {
     buildOf: () => undefined,
   })
   const access = { cluster: kafka, addressOf: () => address }
-  const base = Object.getOwnPropertyDescriptors(await hereWith(admin))
-  here = Object.defineProperties({}, { ...base, kafka: { value: access } }) as Here
+  const base = Object.getOwnPropertyDescriptors(await testApiContext(admin))
+  here = Object.defineProperties({}, { ...base, kafka: { value: access } }) as ApiContext
 })
 after(async () => {
   kafka.close()
@@ -54,7 +54,7 @@ const may = (): boolean => true
 
 async function detailOf(name: string) {
   const input = { params: { name }, query: undefined, body: undefined }
-  const detail = await topicHandlers.topic(input, here, may, {} as Visit, {} as never)
+  const detail = await topicHandlers.topic(input, here, may, {} as CallerIdentity, {} as never)
   assert.deepEqual(topicOperations.topic.answer.safeParse(detail).error?.issues, undefined)
   return detail
 }

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
-import type { Here } from '../here.ts'
-import type { Visit } from '../operation.ts'
+import type { ApiContext } from '../here.ts'
+import type { CallerIdentity } from '../operation.ts'
 import { FakeClock } from '../../../env/testing/fake-clock.ts'
 import { tierHandlers } from './tiers.ts'
 
@@ -13,7 +13,13 @@ test('an unresponsive object store is not mistaken for an unresponsive node', as
   const { promise: asked, reject } = Promise.withResolvers<never>()
   const here = { timers: time.timers, cleaner: { check: () => asked } }
   const input = { params: {}, query: undefined, body: { remove: false } }
-  const answer = tierHandlers.checkTiers(input, here as unknown as Here, () => true, {} as Visit, {} as never)
+  const answer = tierHandlers.checkTiers(
+    input,
+    here as unknown as ApiContext,
+    () => true,
+    {} as CallerIdentity,
+    {} as never,
+  )
   const refused = assert.rejects(Promise.resolve(answer), {
     code: 'UNREACHABLE',
     message: /the object store does not respond/,

@@ -2,7 +2,7 @@
 
 import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { ApiError } from '../../errors.ts'
-import type { Handlers, Here } from '../here.ts'
+import type { Handlers, ApiContext } from '../here.ts'
 import type { tierOperations } from '../operations/tiers.ts'
 import { raceTimeout } from '../../../env/retry.ts'
 
@@ -11,15 +11,15 @@ const ANSWER_MS_MAX = 8_000
 
 export const tierHandlers: Handlers<typeof tierOperations> = {
   checkTiers: async ({ body: { remove, after } }, here) => {
-    const { next = null, ...found } = await inTime(here, (tiers) => tiers.check(remove, after))
+    const { next = null, ...found } = await withStoreTimeout(here, (tiers) => tiers.check(remove, after))
     return { ...found, next }
   },
-  claimTiers: async (_, here) => ({ fence: await inTime(here, (tiers) => tiers.claim()) }),
+  claimTiers: async (_, here) => ({ fence: await withStoreTimeout(here, (tiers) => tiers.claim()) }),
 }
 
-async function inTime<T extends object>(
-  { cleaner, timers }: Here,
-  ask: (tiers: NonNullable<Here['cleaner']>) => Promise<T>,
+async function withStoreTimeout<T extends object>(
+  { cleaner, timers }: ApiContext,
+  ask: (tiers: NonNullable<ApiContext['cleaner']>) => Promise<T>,
 ): Promise<T> {
   if (cleaner === undefined) {
     throw new ApiError('BAD_REQUEST', 'no object store is configured: see chronik.object.store')

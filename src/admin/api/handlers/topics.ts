@@ -1,40 +1,40 @@
 // Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
 import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../../client/admin/topics.ts'
-import { keyOf } from '../../../client/partition-offsets.ts'
+import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
 import { isOffline, isUnderReplicated, type PartitionView, type TierView } from '../../cluster-admin.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
-import { notAllowed } from '../access.ts'
-import type { Handlers, Here } from '../here.ts'
+import { authorizationError } from '../access.ts'
+import type { Handlers, ApiContext } from '../here.ts'
 import {
   allPartitions,
   type ByPartition,
-  bytesOf,
+  fetchPartitionSizes,
   checkPartitions,
   type PartitionExtent,
-  extentsOf,
+  fetchPartitionExtents,
   localStartsOf,
 } from '../leaders.ts'
-import type { AnswerOf, May } from '../operation.ts'
+import type { OperationResponse, IsAuthorized } from '../operation.ts'
 import { pageOfNames } from '../pages.ts'
 import type { topicOperations } from '../operations/topics.ts'
 import { poll } from '../../../env/retry.ts'
 
-type TopicDetail = AnswerOf<(typeof topicOperations)['topic']>
+type TopicDetail = OperationResponse<(typeof topicOperations)['topic']>
 type PartitionDetail = TopicDetail['partitionsDetail'][number]
-type TopicRow = AnswerOf<(typeof topicOperations)['topics']>['topics'][number]
+type TopicRow = OperationResponse<(typeof topicOperations)['topics']>['topics'][number]
 
 export const topicHandlers: Handlers<typeof topicOperations> = {
   topics: async ({ query }, here, may) => {
     const { admin, timers } = here
-    const all = query.internal ? admin.topics() : ownTopics(admin.topics())
-    const names = known(all, may)
+    const all = query.internal ? admin.topics() : userTopics(admin.topics())
+    const names = describableTopics(all, may)
     const turns = new Turns(timers)
     const { items, next, total } = await pageOfNames(turns, names, query)
-    const told = await ask(here, items)
+    const told = await queryLeaders(here, items)
     const rows: TopicRow[] = []
     for (const name of items) {
       const described = await describe(here, turns, name, told)
@@ -46,8 +46,8 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
   createTopic: async ({ body }, here, may, _visit, meter) => {
     const { name, partitions, replicationFactor, configs } = body
     const { create } = AclOperation
-    if (!may(create, AclResource.cluster, CLUSTER_NAME) && !may(create, AclResource.topic, name)) {
-      throw notAllowed(create, AclResource.topic, name)
+    if (!may(create, AclResource.cluster, CLUSTER_RESOURCE_NAME) && !may(create, AclResource.topic, name)) {
+      throw authorizationError(create, AclResource.topic, name)
     }
     if (internalTopicSpec(name) !== undefined) {
       const message = `${name} is an internal topic; the cluster creates it with the right configs when it is needed`
@@ -60,7 +60,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
       ...(replicationFactor === undefined ? {} : { replicationFactor }),
       ...(configs === undefined ? {} : { configs }),
     })
-    await untilLed(here, name)
+    await waitForLeaders(here, name)
     meter.mutates(partitions ?? here.admin.partitionCount(name))
     return detailOf(here, name, may)
   },
@@ -75,7 +75,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
   addPartitions: async ({ params: { name }, body: { total } }, here, may, _visit, meter) => {
     meter.mutates(Math.max(0, total - here.admin.partitionCount(name)))
     await growTopic(here.kafka.cluster, name, total)
-    await untilLed(here, name)
+    await waitForLeaders(here, name)
     return detailOf(here, name, may)
   },
 
@@ -101,16 +101,16 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 /** The DeleteRecords offset that means "up to the high watermark". */
 const ALL_RECORDS = -1
 const EMPTIED_AT_ONCE = 200
-const LED_MS_MAX = 2_000
-const LOOK_MS = 20
+const LEADER_WAIT_MS_MAX = 2_000
+const POLL_INTERVAL_MS = 20
 
 /** Waits briefly until new partitions have leaders, so that their creator does not see them as offline. */
-async function untilLed({ admin, kafka }: Here, name: string): Promise<void> {
+async function waitForLeaders({ admin, kafka }: ApiContext, name: string): Promise<void> {
   const { env } = kafka.cluster
   const turns = new Turns(env.timers)
   /** The number of consecutive partitions, from partition 0, that had a leader when checked. */
   let led = 0
-  await poll(env, { delay: LOOK_MS, timeoutMs: LED_MS_MAX }, async () => {
+  await poll(env, { delay: POLL_INTERVAL_MS, timeoutMs: LEADER_WAIT_MS_MAX }, async () => {
     for await (const { leader } of turns.each(admin.eachPartition(name, led))) {
       if (leader === null) break
       led++
@@ -119,39 +119,39 @@ async function untilLed({ admin, kafka }: Here, name: string): Promise<void> {
   })
 }
 
-function* ownTopics(names: Iterable<string>): Iterable<string> {
+function* userTopics(names: Iterable<string>): Iterable<string> {
   for (const name of names) if (internalTopicSpec(name) === undefined) yield name
 }
 
 /** Yields the topics that the caller may describe. */
-function* known(topics: Iterable<string>, may: May): Iterable<string> {
+function* describableTopics(topics: Iterable<string>, may: IsAuthorized): Iterable<string> {
   for (const name of topics) {
     if (may(AclOperation.describe, AclResource.topic, name)) yield name
   }
 }
 
 /** Offsets and sizes that the leaders report for all partitions of some topics. */
-interface Told {
+interface LeaderReports {
   readonly extents: ByPartition<PartitionExtent>
   readonly bytes: ByPartition<number>
   /** Only for partitions with data in tiered storage. For the others, the local start is the log start offset. */
   readonly localStarts: ByPartition<number>
 }
 
-async function ask(here: Here, topics: readonly string[]): Promise<Told> {
+async function queryLeaders(here: ApiContext, topics: readonly string[]): Promise<LeaderReports> {
   const there = topics.filter((topic) => here.admin.partitionCount(topic) > 0)
   const partitions = there.flatMap((topic) => allPartitions(here, topic))
   const tiered = partitions.filter(({ topic, partition }) => here.admin.tierOf(topic, partition))
   const [extents, bytes, localStarts] = await Promise.all([
-    extentsOf(here, partitions),
-    bytesOf(here, partitions),
+    fetchPartitionExtents(here, partitions),
+    fetchPartitionSizes(here, partitions),
     localStartsOf(here, tiered),
   ])
   return { extents, bytes, localStarts }
 }
 
-async function detailOf(here: Here, name: string, may: May): Promise<TopicDetail> {
-  const described = await describe(here, new Turns(here.timers), name, await ask(here, [name]))
+async function detailOf(here: ApiContext, name: string, may: IsAuthorized): Promise<TopicDetail> {
+  const described = await describe(here, new Turns(here.timers), name, await queryLeaders(here, [name]))
   const topic = here.admin.topic(name)
   if (described === undefined || topic === undefined) {
     throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`)
@@ -184,7 +184,12 @@ interface Described {
 }
 
 /** Returns undefined if the topic has been deleted in the meantime. */
-async function describe({ admin }: Here, turns: Turns, name: string, told: Told): Promise<Described | undefined> {
+async function describe(
+  { admin }: ApiContext,
+  turns: Turns,
+  name: string,
+  told: LeaderReports,
+): Promise<Described | undefined> {
   const topic = admin.topic(name)
   if (topic === undefined) return undefined
   const partitions: PartitionDetail[] = []
@@ -222,9 +227,9 @@ async function describe({ admin }: Here, turns: Turns, name: string, told: Told)
 function detailed(
   topic: string,
   view: PartitionView,
-  { told, tier = null }: { readonly told: Told; readonly tier: TierView | null | undefined },
+  { told, tier = null }: { readonly told: LeaderReports; readonly tier: TierView | null | undefined },
 ): PartitionDetail {
-  const key = keyOf({ topic, partition: view.partition })
+  const key = clientPartitionKey({ topic, partition: view.partition })
   const extent = told.extents.get(key)
   return {
     ...view,

@@ -1,43 +1,43 @@
 // Transactions as their coordinators describe them, and aborting one through its coordinator.
 
-import { byPlace } from '../../../client/admin/groups.ts'
+import { compareTopicPartitions } from '../../../client/admin/groups.ts'
 import { KafkaError } from '../../../client/client-error.ts'
-import { keyOf } from '../../../client/partition-offsets.ts'
+import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import {
   findTransaction,
   requestAbort,
   type TransactionDescription,
-  UNFINISHED_STATES,
+  UNFINISHED_TRANSACTION_STATES,
 } from '../../../client/transactions/admin-transactions.ts'
 import { Turns } from '../../../env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
-import { notAllowed } from '../access.ts'
-import { type Handlers, type Here, withScanSlot } from '../here.ts'
-import { allPartitions, stableEndsOf, untilComplete } from '../leaders.ts'
-import type { AnswerOf, May } from '../operation.ts'
+import { authorizationError } from '../access.ts'
+import { type Handlers, type ApiContext, withScanSlot } from '../here.ts'
+import { allPartitions, fetchLastStableOffsets, retryUntilComplete } from '../leaders.ts'
+import type { OperationResponse, IsAuthorized } from '../operation.ts'
 import type { transactionOperations } from '../operations/transactions.ts'
 import { pageOfNames } from '../pages.ts'
 import {
   describeTransactionalIds,
-  transactionHoldersOf,
+  fetchBlockingProducers,
   isHeldBack,
   listTransactionalIds,
   mostHeldBack,
-  shardCount,
-  stableEnds,
+  transactionStatePartitionCount,
+  fetchStableEnds,
 } from '../transaction-facts.ts'
 import { mayDescribeTopic, mayDescribeTransaction } from '../visible.ts'
 
 type Operations = typeof transactionOperations
-type Row = AnswerOf<Operations['transactions']>['transactions'][number]
+type Row = OperationResponse<Operations['transactions']>['transactions'][number]
 
 export const transactionHandlers: Handlers<Operations> = {
   transactions: ({ query }, here, may) =>
     withScanSlot(here, () =>
-      untilComplete(here, async () => {
+      retryUntilComplete(here, async () => {
         const { coordinators, complete } = await listTransactionalIds(here, {
-          stateFilters: query.all ? [] : UNFINISHED_STATES,
+          stateFilters: query.all ? [] : UNFINISHED_TRANSACTION_STATES,
           durationFilter: query.olderThanMs ?? -1,
         })
         const { items, next, total } = await pageOfNames(new Turns(here.timers), coordinators.keys(), {
@@ -52,12 +52,14 @@ export const transactionHandlers: Handlers<Operations> = {
 
   transaction: async ({ params: { transactionalId } }, here, may) => {
     const found = await existing(here, transactionalId)
-    const partitions = found.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)).toSorted(byPlace)
-    const ends = await stableEnds(here, partitions)
-    const holders = await transactionHoldersOf(here, mostHeldBack(ends.values()))
+    const partitions = found.partitions
+      .filter(({ topic }) => mayDescribeTopic(may, topic))
+      .toSorted(compareTopicPartitions)
+    const ends = await fetchStableEnds(here, partitions)
+    const holders = await fetchBlockingProducers(here, mostHeldBack(ends.values()))
     const partitionsDetail = partitions.map((at) => {
-      const end = ends.get(keyOf(at))
-      const holder = end === undefined || isHeldBack(end) ? holders.get(keyOf(at)) : null
+      const end = ends.get(clientPartitionKey(at))
+      const holder = end === undefined || isHeldBack(end) ? holders.get(clientPartitionKey(at)) : null
       return {
         ...at,
         lastStableOffset: end?.lastStableOffset ?? null,
@@ -69,8 +71,8 @@ export const transactionHandlers: Handlers<Operations> = {
   },
 
   abortTransaction: async ({ params: { transactionalId }, body }, here, may) => {
-    if (!may(AclOperation.alter, AclResource.cluster, CLUSTER_NAME)) {
-      throw notAllowed(AclOperation.alter, AclResource.cluster, CLUSTER_NAME)
+    if (!may(AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)) {
+      throw authorizationError(AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)
     }
     const found = await existing(here, transactionalId)
     const { startTimeMs = found.startTimeMs } = body
@@ -92,17 +94,17 @@ export const transactionHandlers: Handlers<Operations> = {
 
   topicTransactions: async ({ params: { name } }, here, may) => {
     const all = allPartitions(here, name)
-    const ends = await stableEnds(here, all)
-    const held = mostHeldBack(ends.values()).toSorted(byPlace)
-    const holders = await transactionHoldersOf(here, held)
+    const ends = await fetchStableEnds(here, all)
+    const held = mostHeldBack(ends.values()).toSorted(compareTopicPartitions)
+    const holders = await fetchBlockingProducers(here, held)
     const producerIds = [...new Set(holders.values())].filter((id) => id !== null)
     const { found, complete } = await transactionsOf(here, producerIds)
-    const open = found.filter(({ state }) => UNFINISHED_STATES.includes(state))
+    const open = found.filter(({ state }) => UNFINISHED_TRANSACTION_STATES.includes(state))
     const rows = new Map(open.map((one) => [one.producerId, rowOf(here, one, may)]))
     // Where the last stable offset has moved meanwhile, the coordinator may have described the producer's next transaction.
-    const stableNow = await stableEndsOf(here, held)
+    const stableNow = await fetchLastStableOffsets(here, held)
     const partitions = held.flatMap(({ topic, ...end }) => {
-      const key = keyOf({ topic, partition: end.partition })
+      const key = clientPartitionKey({ topic, partition: end.partition })
       const holder = holders.get(key)
       if (holder === null || (stableNow.get(key) ?? -1) > end.lastStableOffset) return []
       const row = rows.get(holder ?? -1)
@@ -120,7 +122,7 @@ export const transactionHandlers: Handlers<Operations> = {
 const HAS_ENDED: readonly string[] = ['INVALID_TXN_STATE', 'INVALID_PRODUCER_EPOCH']
 
 async function transactionsOf(
-  here: Here,
+  here: ApiContext,
   producerIdFilters: readonly number[],
 ): ReturnType<typeof describeTransactionalIds> {
   // An empty filter would list every id.
@@ -130,8 +132,8 @@ async function transactionsOf(
   return { found: described.found, complete: complete && described.complete }
 }
 
-async function existing(here: Here, id: string): Promise<TransactionDescription> {
-  const mayExist = id !== '' && shardCount(here) > 0
+async function existing(here: ApiContext, id: string): Promise<TransactionDescription> {
+  const mayExist = id !== '' && transactionStatePartitionCount(here) > 0
   const found = mayExist ? await findTransaction(here.kafka.cluster, id) : undefined
   if (found !== undefined) return found
   throw new ApiError('TRANSACTIONAL_ID_NOT_FOUND', `there is no transactional id ${id}`)
@@ -148,9 +150,9 @@ function notAborted(now: TransactionDescription, startTimeMs: number): ApiError 
   return new ApiError('INVALID_TXN_STATE', `nothing was aborted: ${reason}`)
 }
 
-function rowOf({ kafka }: Here, found: TransactionDescription, may: May): Row {
+function rowOf({ kafka }: ApiContext, found: TransactionDescription, may: IsAuthorized): Row {
   const { startTimeMs, partitions, ...rest } = found
-  const isOpen = UNFINISHED_STATES.includes(found.state)
+  const isOpen = UNFINISHED_TRANSACTION_STATES.includes(found.state)
   return {
     ...rest,
     startTimeMs: startTimeMs < 0 ? null : startTimeMs,

@@ -1,7 +1,7 @@
 // Statistics and events of all nodes.
 
-import { positionsOf } from '../../watch/feed.ts'
-import { INTERVAL_MS } from '../../watch/node-stats.ts'
+import { parseEventCursor } from '../../watch/feed.ts'
+import { STATS_INTERVAL_MS } from '../../watch/node-stats.ts'
 import type { Handlers } from '../here.ts'
 import type { watchOperations } from '../operations/watch.ts'
 import { eventFilter } from '../visible.ts'
@@ -10,12 +10,12 @@ export const watchHandlers: Handlers<typeof watchOperations> = {
   stats: async (_input, { watch }) => ({ nodes: await watch.stats() }),
 
   statsHistory: async ({ query: { seconds } }, { watch }) => ({
-    intervalSeconds: INTERVAL_MS / 1000,
+    intervalSeconds: STATS_INTERVAL_MS / 1000,
     nodes: await watch.history(seconds),
   }),
 
   events: async ({ query: { limit, after = '' } }, { admin, watch }, may) => {
-    const { events, next } = await watch.events(limit, positionsOf(after))
+    const { events, next } = await watch.events(limit, parseEventCursor(after))
     return { events: events.filter(eventFilter(may, admin)), next }
   },
 

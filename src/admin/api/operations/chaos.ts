@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, named, whole } from '../fields.ts'
+import { withDescription, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 export const chaosOperations = {
@@ -16,22 +16,22 @@ export const chaosOperations = {
     details:
       'The chaos reports are read from `chaos.reports.dir`, where `chronik chaos --report` creates one directory for each run.',
     answer: z.strictObject({
-      directory: about('Null if `chaos.reports.dir` is not set.', z.nullable(z.string())),
+      directory: withDescription('Null if `chaos.reports.dir` is not set.', z.nullable(z.string())),
       reports: z.array(
-        named(
+        namedSchema(
           'ChaosSummary',
           z.strictObject({
             id: z.string(),
             scenario: z.string(),
-            startedMs: about('Milliseconds since 1970.', z.number()),
+            startedMs: withDescription('Milliseconds since 1970.', z.number()),
             durationMs: z.number(),
             verdict: z.strictObject({
               ok: z.boolean(),
               outcome: z.enum(['passed', 'failed', 'inconclusive']),
               headline: z.string(),
             }),
-            anomalies: whole(),
-            acknowledged: about('The number of acknowledged records.', whole()),
+            anomalies: integerField(),
+            acknowledged: withDescription('The number of acknowledged records.', integerField()),
           }),
         ),
       ),

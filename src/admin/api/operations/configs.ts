@@ -2,31 +2,34 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, named, text } from '../fields.ts'
+import { withDescription, indexField, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-const configEntry = named(
+const configEntry = namedSchema(
   'ConfigEntry',
   z.strictObject({
     name: z.string(),
-    value: about('The value of the config; null if the value is a secret.', z.nullable(z.string())),
-    default: about('The value that applies if the config is not set anywhere.', z.nullable(z.string())),
-    source: about(
+    value: withDescription('The value of the config; null if the value is a secret.', z.nullable(z.string())),
+    default: withDescription('The value that applies if the config is not set anywhere.', z.nullable(z.string())),
+    source: withDescription(
       'Where the value comes from: the default, the static config of the node, a dynamic change, or an override for the topic or group.',
       z.enum(['default', 'static', 'dynamic', 'topic', 'group']),
     ),
-    readOnly: about('Whether the config can be set only at startup.', z.boolean()),
+    readOnly: withDescription('Whether the config can be set only at startup.', z.boolean()),
     type: z.enum(['boolean', 'int', 'long', 'double', 'string', 'list']),
     documentation: z.string(),
-    unit: about('Absent if the config has no unit.', z.optional(z.enum(['ms', 's', 'min', 'h', 'bytes']))),
+    unit: withDescription('Absent if the config has no unit.', z.optional(z.enum(['ms', 's', 'min', 'h', 'bytes']))),
   }),
 )
 
 const configs = z.strictObject({ configs: z.array(configEntry) })
 
 const changes = {
-  set: about('The configs to set, as a map from config name to new value.', z.optional(z.record(text(), z.string()))),
-  unset: about('Names of configs whose override is removed.', z.optional(z.array(text()))),
+  set: withDescription(
+    'The configs to set, as a map from config name to new value.',
+    z.optional(z.record(textField(), z.string())),
+  ),
+  unset: withDescription('Names of configs whose override is removed.', z.optional(z.array(textField()))),
 }
 
 const ERRORS = ['INVALID_CONFIG', 'INVALID_REQUEST'] as const
@@ -84,9 +87,9 @@ export const configOperations = {
     subject: 'Configuration',
     summary: 'Describes the effective configs of a node',
     query: z.strictObject({
-      node: about(
+      node: withDescription(
         'The id of the node to describe; by default, the node that receives the request.',
-        z.optional(index()),
+        z.optional(indexField()),
       ),
     }),
     answer: configs,
@@ -101,9 +104,9 @@ export const configOperations = {
     subject: 'Configuration',
     summary: 'Changes configs of one node or of the whole cluster, all or none',
     body: z.strictObject({
-      node: about(
+      node: withDescription(
         'The id of the node to change; by default the change is cluster-wide, and applies to every node that has no value of its own.',
-        z.optional(index()),
+        z.optional(indexField()),
       ),
       ...changes,
     }),

@@ -2,10 +2,18 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, named, next, page, text, whole } from '../fields.ts'
+import {
+  withDescription,
+  indexField,
+  namedSchema,
+  nextPageField,
+  paginationFields,
+  textField,
+  integerField,
+} from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-const topicPartition = { topic: z.string(), partition: index() }
+const topicPartition = { topic: z.string(), partition: indexField() }
 
 export const GROUP_STATES = [
   'Stable',
@@ -17,11 +25,11 @@ export const GROUP_STATES = [
   'Dead',
 ] as const
 
-const figure = (description: string) => about(description, z.nullable(whole()))
+const figure = (description: string) => withDescription(description, z.nullable(integerField()))
 
-const queueFigures = named(
+const queueFigures = namedSchema(
   'QueueFigures',
-  about(
+  withDescription(
     'The records of a share group. A figure is null if a leader did not respond. Totals count from the last reset of the offsets.',
     z.strictObject({
       waiting: figure('Records that wait for a delivery, or for their dead letter to be written.'),
@@ -31,7 +39,7 @@ const queueFigures = named(
         'The total of records that were rejected or ran out of delivery attempts, with or without a dead letter.',
       ),
       deadLettered: figure('The total of archived records that have a dead letter.'),
-      deadLetterError: about(
+      deadLetterError: withDescription(
         'Why dead letters cannot be written; null if nothing prevents it. In the totals, the reason of the first such partition.',
         z.nullable(z.string()),
       ),
@@ -41,27 +49,27 @@ const queueFigures = named(
 
 const groupRow = {
   id: z.string(),
-  type: about(
+  type: withDescription(
     'The group protocol: `classic`, `consumer` (KIP-848), or `share` for a queue (KIP-932).',
     z.enum(['classic', 'consumer', 'share']),
   ),
   state: z.enum(GROUP_STATES),
-  protocol: about('The partition assignment strategy; empty if a classic group has no members.', z.string()),
-  members: whole(),
-  coordinator: about('The node id of the group coordinator.', z.nullable(index())),
-  lag: about(
+  protocol: withDescription('The partition assignment strategy; empty if a classic group has no members.', z.string()),
+  members: integerField(),
+  coordinator: withDescription('The node id of the group coordinator.', z.nullable(indexField())),
+  lag: withDescription(
     'The sum of high watermark minus committed offset over the partitions that have one, without transaction markers and ' +
       'aborted records. For a share group, the records that are waiting or in flight. Null if a partition leader did not respond.',
-    z.nullable(whole()),
+    z.nullable(integerField()),
   ),
-  uncommitted: about(
+  uncommitted: withDescription(
     "What `lag` leaves out: the partitions of the group's topics that have no committed offset, or in a share group no start " +
       'offset. Absent if there are none.',
     z.optional(
-      named(
+      namedSchema(
         'Uncommitted',
         z.strictObject({
-          partitions: whole(),
+          partitions: integerField(),
           records: figure(
             'The sum of their high watermarks minus their log start offsets, which is the most that they can add to the lag. ' +
               'Null if a partition leader did not respond.',
@@ -72,41 +80,44 @@ const groupRow = {
   ),
 }
 
-const groupDetail = named(
+const groupDetail = namedSchema(
   'GroupDetail',
   z.strictObject({
     ...groupRow,
-    queue: about('The totals of a share group; null for other types.', z.nullable(queueFigures)),
+    queue: withDescription('The totals of a share group; null for other types.', z.nullable(queueFigures)),
     memberList: z.array(
       z.strictObject({
         id: z.string(),
-        instanceId: about('The `group.instance.id` of a static member.', z.nullable(z.string())),
+        instanceId: withDescription('The `group.instance.id` of a static member.', z.nullable(z.string())),
         clientId: z.string(),
         host: z.string(),
         partitions: z.array(z.strictObject(topicPartition)),
-        targetPartitions: about(
+        targetPartitions: withDescription(
           'The assignment that a member of a `consumer` group is moving to; null unless it differs from `partitions`.',
           z.nullable(z.array(z.strictObject(topicPartition))),
         ),
       }),
     ),
-    offsets: about(
+    offsets: withDescription(
       'Every partition of the topics in which the group has a committed offset or an assignment.',
       z.array(
         z.strictObject({
           ...topicPartition,
-          committed: about(
+          committed: withDescription(
             'The committed offset, or the start offset of a share group; null if there is none.',
-            z.nullable(whole()),
+            z.nullable(integerField()),
           ),
-          end: about('The high watermark; null if the leader did not respond.', z.nullable(whole())),
-          lag: about('Null without a committed offset, or if the leader did not respond.', z.nullable(whole())),
+          end: withDescription('The high watermark; null if the leader did not respond.', z.nullable(integerField())),
+          lag: withDescription(
+            'Null without a committed offset, or if the leader did not respond.',
+            z.nullable(integerField()),
+          ),
           metadata: z.nullable(z.string()),
-          member: about(
+          member: withDescription(
             'The member that the partition is assigned to; null in a share group, whose members share partitions.',
             z.nullable(z.string()),
           ),
-          queue: about('Null unless this is a share group.', z.nullable(queueFigures)),
+          queue: withDescription('Null unless this is a share group.', z.nullable(queueFigures)),
         }),
       ),
     ),
@@ -126,33 +137,36 @@ export const groupOperations = {
     subject: 'Consumer groups',
     summary: 'Lists consumer groups and share groups, sorted by id',
     query: z.strictObject({
-      search: about(
+      search: withDescription(
         'Only groups whose id contains this text; case-insensitive.',
         z.optional(z.string().check(z.maxLength(249))),
       ),
-      topic: about(
+      topic: withDescription(
         'Only groups with committed offsets or assignments in this topic; with this filter, `lag` covers only this topic.',
-        z.optional(text()),
+        z.optional(textField()),
       ),
-      ...page(100, 1000),
+      ...paginationFields(100, 1000),
     }),
     answer: z.strictObject({
       groups: z.array(
-        named(
+        namedSchema(
           'GroupRow',
           z.strictObject({
             ...groupRow,
-            members: about(
+            members: withDescription(
               'The number of members. If the caller has the Describe permission on the cluster but not on this group, `members` ' +
                 'and `lag` are null and `protocol` is empty.',
-              z.nullable(whole()),
+              z.nullable(integerField()),
             ),
           }),
         ),
       ),
-      next: next(),
-      total: about('The number of groups on all pages.', whole()),
-      complete: about('False if a coordinator is unavailable or moving, so that its groups are missing.', z.boolean()),
+      next: nextPageField(),
+      total: withDescription('The number of groups on all pages.', integerField()),
+      complete: withDescription(
+        'False if a coordinator is unavailable or moving, so that its groups are missing.',
+        z.boolean(),
+      ),
     }),
   },
   group: {
@@ -188,32 +202,32 @@ export const groupOperations = {
       'For a share group this sets the start offsets, and discards the acknowledgements, delivery counts and totals of those ' +
       'partitions. A group that does not exist is created as a classic group.',
     body: z.strictObject({
-      topic: text(),
-      to: about(
+      topic: textField(),
+      to: withDescription(
         'Where to reset the offsets to: the log start offset (`earliest`), the high watermark (`latest`), the first record ' +
           'at or after a `time` (ISO 8601, or ms since 1970), one `offset`, or a list of `{partition, offset}` (`offsets`). An ' +
           'offset outside the log is moved to the nearest end of the log.',
         z.union([
           z.enum(['earliest', 'latest']),
-          z.strictObject({ time: z.union([z.int(), text(40)]) }),
-          z.strictObject({ offset: whole() }),
+          z.strictObject({ time: z.union([z.int(), textField(40)]) }),
+          z.strictObject({ offset: integerField() }),
           z.strictObject({
-            offsets: z.array(z.strictObject({ partition: index(), offset: whole() })).check(z.minLength(1)),
+            offsets: z.array(z.strictObject({ partition: indexField(), offset: integerField() })).check(z.minLength(1)),
           }),
         ]),
       ),
-      partitions: about(
+      partitions: withDescription(
         'The partitions to reset; by default all partitions, or the partitions listed in `to.offsets`.',
-        z.optional(z.array(index()).check(z.minLength(1))),
+        z.optional(z.array(indexField()).check(z.minLength(1))),
       ),
-      dryRun: about('Returns the new offsets without committing them.', z._default(z.boolean(), false)),
+      dryRun: withDescription('Returns the new offsets without committing them.', z._default(z.boolean(), false)),
     }),
     answer: z.strictObject({
       offsets: z.array(
         z.strictObject({
           ...topicPartition,
-          from: about('The previous committed offset; null if there was none.', z.nullable(whole())),
-          to: whole(),
+          from: withDescription('The previous committed offset; null if there was none.', z.nullable(integerField())),
+          to: integerField(),
         }),
       ),
     }),

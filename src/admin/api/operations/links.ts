@@ -3,50 +3,50 @@
 import * as z from 'zod/mini'
 import { LINK_STATES } from '../../../base/link-status.ts'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, named, next, page, whole } from '../fields.ts'
+import { withDescription, indexField, namedSchema, nextPageField, paginationFields, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 export const LINK_PROBLEMS_MAX = 10
 
-const linkRow = named(
+const linkRow = namedSchema(
   'LinkedTopic',
   z.strictObject({
     topic: z.string(),
     sourceClusterId: z.string(),
-    state: about(
+    state: withDescription(
       '`copying` until the first copy is complete; `inactive` without a link process; `stopped` if a partition has stopped.',
       z.enum(LINK_STATES),
     ),
-    partitions: whole(),
-    lagRecords: about(
+    partitions: integerField(),
+    lagRecords: withDescription(
       "Offsets still to copy, as of the link's last report; null before the first report.",
-      z.nullable(whole()),
+      z.nullable(integerField()),
     ),
-    lagSeconds: about(
+    lagSeconds: withDescription(
       'How far the copy is behind; null before the first copy is complete, and after promotion.',
       z.nullable(z.number()),
     ),
-    missedRecords: about('Offsets that the source deleted before they were copied.', whole()),
-    reportedAtMs: about('When the link last reported, in milliseconds since 1970.', whole()),
-    problems: about(
+    missedRecords: withDescription('Offsets that the source deleted before they were copied.', integerField()),
+    reportedAtMs: withDescription('When the link last reported, in milliseconds since 1970.', integerField()),
+    problems: withDescription(
       `The first ${LINK_PROBLEMS_MAX}, by partition.`,
-      z.array(z.strictObject({ partition: index(), message: z.string() })),
+      z.array(z.strictObject({ partition: indexField(), message: z.string() })),
     ),
   }),
 )
 
-const problemRow = named(
+const problemRow = namedSchema(
   'LinkProblem',
   z.strictObject({
     sourceClusterId: z.string(),
-    kind: about('`topic`, `config`, `group`, `acl`, `quota` or `schema`.', z.string()),
-    severity: about(
+    kind: withDescription('`topic`, `config`, `group`, `acl`, `quota` or `schema`.', z.string()),
+    severity: withDescription(
       '`error` if something is missing or stale here; `warning` if it differs from the source by design.',
       z.string(),
     ),
     message: z.string(),
-    names: about('The first of the affected items.', z.array(z.string())),
-    count: about('The number of affected items; 0 if the problem concerns all of its kind.', whole()),
+    names: withDescription('The first of the affected items.', z.array(z.string())),
+    count: withDescription('The number of affected items; 0 if the problem concerns all of its kind.', integerField()),
   }),
 )
 
@@ -65,18 +65,18 @@ export const linkOperations = {
     subject: 'Topics',
     summary: 'Lists linked and promoted topics with their lag, sorted by name',
     query: z.strictObject({
-      search: about(
+      search: withDescription(
         'Only topics whose names contain this text; case-insensitive.',
         z.optional(z.string().check(z.maxLength(249))),
       ),
-      ...page(100, 1000),
+      ...paginationFields(100, 1000),
     }),
     answer: z.strictObject({
       topics: z.array(linkRow),
-      next: next(),
-      total: about('The number of topics on all pages.', whole()),
-      problems: about('What the link processes could not copy; the same on every page.', z.array(problemRow)),
-      unreportedSources: about(
+      next: nextPageField(),
+      total: withDescription('The number of topics on all pages.', integerField()),
+      problems: withDescription('What the link processes could not copy; the same on every page.', z.array(problemRow)),
+      unreportedSources: withDescription(
         "The sources of this page's topics whose problems are not known, because no link has reported them.",
         z.array(z.string()),
       ),

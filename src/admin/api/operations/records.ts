@@ -3,14 +3,14 @@
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, jsonBytes, named, text, whole } from '../fields.ts'
+import { withDescription, indexField, jsonBytes, namedSchema, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const MIB = 1024 * 1024
 export const RECORDS_DEFAULT = 50
 export const RECORDS_MAX = 500
 /** The maximum size of keys, values and headers in one response. The first record is returned regardless of its size. */
-export const ANSWER_BYTES_MAX = 4 * MIB
+export const RECORDS_RESPONSE_BYTES_MAX = 4 * MIB
 /** The maximum number of bytes that one request scans. */
 export const SCAN_BYTES_MAX = 32 * MIB
 /** The maximum number of records plus headers in one batch. Each becomes an object, and a few compressed kilobytes can hold millions. */
@@ -23,37 +23,37 @@ const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength
 
 const offsets = (): z.ZodMiniString => z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
 
-const format = (description: string) => about(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
+const format = (description: string) => withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
 
 const header = z.strictObject({
   key: z.string(),
-  keyBase64: about('The exact bytes of a key that is not valid UTF-8.', z.optional(z.string())),
+  keyBase64: withDescription('The exact bytes of a key that is not valid UTF-8.', z.optional(z.string())),
   value: jsonBytes,
 })
 
-const decoded = named(
+const decoded = namedSchema(
   'Decoded',
   z.strictObject({
-    id: about('The schema id that the record names.', z.optional(whole())),
-    guid: about('The schema GUID that the record names instead of an id.', z.optional(z.string())),
+    id: withDescription('The schema id that the record names.', z.optional(integerField())),
+    guid: withDescription('The schema GUID that the record names instead of an id.', z.optional(z.string())),
     type: z.optional(z.enum(['AVRO', 'PROTOBUF', 'JSON'])),
     format: format('The format that was asked for, instead of a schema.'),
-    subject: about('A subject that has the schema.', z.optional(z.string())),
-    version: z.optional(whole()),
-    message: about('The full name of the Protobuf message.', z.optional(z.string())),
-    json: about('The content as JSON text, which keeps 64-bit numbers exact.', z.optional(z.string())),
-    warning: about('Why `json` may be wrong.', z.optional(z.string())),
-    error: about('Why `json` is absent.', z.optional(z.string())),
+    subject: withDescription('A subject that has the schema.', z.optional(z.string())),
+    version: z.optional(integerField()),
+    message: withDescription('The full name of the Protobuf message.', z.optional(z.string())),
+    json: withDescription('The content as JSON text, which keeps 64-bit numbers exact.', z.optional(z.string())),
+    warning: withDescription('Why `json` may be wrong.', z.optional(z.string())),
+    error: withDescription('Why `json` is absent.', z.optional(z.string())),
   }),
 )
 
-const record = named(
+const record = namedSchema(
   'Record',
   z.strictObject({
-    partition: index(),
-    offset: whole(),
-    timestampMs: about('Milliseconds since 1970; -1 if the record has no timestamp.', z.int()),
-    exactTimestamp: about(
+    partition: indexField(),
+    offset: integerField(),
+    timestampMs: withDescription('Milliseconds since 1970; -1 if the record has no timestamp.', z.int()),
+    exactTimestamp: withDescription(
       'The digits of a timestamp beyond 2^53, for which `timestampMs` is the nearest safe integer.',
       z.optional(z.string()),
     ),
@@ -61,8 +61,8 @@ const record = named(
     value: jsonBytes,
     headers: z.array(header),
     compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
-    keyBytes: whole(),
-    valueBytes: whole(),
+    keyBytes: integerField(),
+    valueBytes: integerField(),
     keyDecoded: z.optional(decoded),
     valueDecoded: z.optional(decoded),
   }),
@@ -81,7 +81,7 @@ export const recordOperations = {
         `\`latest=${RECORDS_DEFAULT}\`.`,
       'Records read from several partitions are merged by timestamp. A record is returned if it passes every filter given.',
       '',
-      `Records are never truncated. A response holds at most ${ANSWER_BYTES_MAX / MIB} MiB of records, or a single larger record.`,
+      `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, or a single larger record.`,
       `One request stops scanning after ${SCAN_BYTES_MAX / MIB} MiB or ${SCAN_MS_MAX / 1000} seconds, whichever comes first.`,
       `A batch with more than ${BATCH_PARTS_MAX} records and headers is refused with status 413; read it with a Kafka consumer.`,
       'To continue reading, pass the `next` value of the response',
@@ -89,60 +89,69 @@ export const recordOperations = {
       'from the newest records, pass the `older` value of the response as the `before` parameter.',
     ].join('\n'),
     query: z.strictObject({
-      partition: about('The partition to read; by default, all partitions are read.', z.optional(index())),
-      offset: about('Start at this offset, or at the log start offset if that is higher.', z.optional(whole())),
-      time: about(
+      partition: withDescription(
+        'The partition to read; by default, all partitions are read.',
+        z.optional(indexField()),
+      ),
+      offset: withDescription(
+        'Start at this offset, or at the log start offset if that is higher.',
+        z.optional(integerField()),
+      ),
+      time: withDescription(
         'Start at the first record with this timestamp or a later one: ISO 8601, or milliseconds since 1970.',
         z.optional(time()),
       ),
-      from: about(
+      from: withDescription(
         'The offsets to start at, as partition:offset pairs like the `next` value of a response: `0:120,1:98`. Only the ' +
           'partitions listed in `from` are read.',
         z.optional(offsets()),
       ),
-      latest: about(
+      latest: withDescription(
         'How many of the newest records to return. With a filter and `latest=N`, only about the last N records of each partition ' +
           'are searched for matching records.',
-        z.optional(whole(1, RECORDS_MAX)),
+        z.optional(integerField(1, RECORDS_MAX)),
       ),
-      before: about(
+      before: withDescription(
         'Makes `latest` return the newest records below the given offsets, which are partition:offset pairs like the `older` ' +
           'value of a response. Only the partitions listed in `before` are read.',
         z.optional(offsets()),
       ),
-      until: about('Stop before the first record with this timestamp or a later one.', z.optional(time())),
-      isolation: about(
+      until: withDescription('Stop before the first record with this timestamp or a later one.', z.optional(time())),
+      isolation: withDescription(
         'With `read_committed`, the default, each partition ends at its last stable offset, and the records of aborted ' +
           'transactions are skipped. `read_uncommitted` returns every record up to the high watermark.',
         z._default(z.enum(['read_committed', 'read_uncommitted']), 'read_committed'),
       ),
-      limit: about(
+      limit: withDescription(
         `The maximum number of records; default ${RECORDS_DEFAULT}, or the value of \`latest\`.`,
-        z.optional(whole(1, RECORDS_MAX)),
+        z.optional(integerField(1, RECORDS_MAX)),
       ),
-      key: about('Only records with exactly this key.', z.optional(z.string())),
-      contains: about(
+      key: withDescription('Only records with exactly this key.', z.optional(z.string())),
+      contains: withDescription(
         'Only records whose key or value contains this text, also if JSON escapes it; case-sensitive.',
-        z.optional(text(1000)),
+        z.optional(textField(1000)),
       ),
-      headerKey: about('Only records that have a header with exactly this key.', z.optional(z.string())),
-      headerValue: about(
+      headerKey: withDescription('Only records that have a header with exactly this key.', z.optional(z.string())),
+      headerValue: withDescription(
         'Only records that have a header with exactly this value; if `headerKey` is also given, the same header must match both.',
         z.optional(z.string()),
       ),
-      jsonPath: about(
+      jsonPath: withDescription(
         'Only records whose value is JSON and has a field at this path, such as `order.id`, `items[0].sku`, `["name.with.dots"]`. ' +
           'The path `.` is the whole value, also if it is plain text. Without `jsonValue`, it may be a condition such as `total>100`, ' +
           'with `=`, `!=`, or for numbers `<`, `<=`, `>`, `>=`.',
-        z.optional(text(1000)),
+        z.optional(textField(1000)),
       ),
-      jsonValue: about(
+      jsonValue: withDescription(
         'The value that the JSON field selected by `jsonPath` must have: a string, a number (compared exactly), ' +
           '`true`, `false` or `null`. It may begin with an operator, as in `>100`; double quotes make it a plain string.',
         z.optional(z.string()),
       ),
-      jsonIn: about('Where `jsonPath` looks; by default, in the value.', z.optional(z.enum(['value', 'key']))),
-      decode: about(
+      jsonIn: withDescription(
+        'Where `jsonPath` looks; by default, in the value.',
+        z.optional(z.enum(['value', 'key'])),
+      ),
+      decode: withDescription(
         'With `true`, a key or value that names a schema of the registry also comes as `keyDecoded` or `valueDecoded`, and the ' +
           'filters apply to its JSON. The caller needs Read on a subject that has the schema, and on the subjects that it references.',
         z.optional(z.enum(['true', 'false'])),
@@ -155,48 +164,51 @@ export const recordOperations = {
     }),
     answer: z.strictObject({
       records: z.array(record),
-      next: about(
+      next: withDescription(
         'The next offset of each partition; pass this value as the `from` parameter to continue reading.',
         z.string(),
       ),
-      older: about(
+      older: withDescription(
         'In a response to `latest`, the offsets to pass as the `before` parameter to get the preceding records; null if ' +
           'there are no older records.',
         z.nullable(z.string()),
       ),
-      atEnd: about(
+      atEnd: withDescription(
         'Whether the scan reached the end of every partition. If `atEnd` is false in a response to `latest`, records newer ' +
           'than the returned ones exist, so ask for fewer records.',
         z.boolean(),
       ),
-      scanned: about('The number of records scanned.', whole()),
-      undecoded: about(
+      scanned: withDescription('The number of records scanned.', integerField()),
+      undecoded: withDescription(
         'The number of scanned records that failed to decode, so that the filters saw their raw bytes. Absent if there are none.',
-        z.optional(whole()),
+        z.optional(integerField()),
       ),
-      untested: about(
+      untested: withDescription(
         'The scanned records that `key`, `contains` or `headerValue` rejected, and whose bytes are not text. Absent if there are none.',
         z.optional(
           z.strictObject({
-            encoded: about('The value names a schema; give `decode=true`.', whole()),
-            binaryKeys: about('Give `keyFormat` or `decode=true`.', whole()),
-            binaryValues: about('Give `valueFormat`.', whole()),
-            binaryHeaders: whole(),
+            encoded: withDescription('The value names a schema; give `decode=true`.', integerField()),
+            binaryKeys: withDescription('Give `keyFormat` or `decode=true`.', integerField()),
+            binaryValues: withDescription('Give `valueFormat`.', integerField()),
+            binaryHeaders: integerField(),
           }),
         ),
       ),
-      field: about(
+      field: withDescription(
         'With `jsonPath`: what became of the scanned records that passed the other filters. Each is counted once.',
         z.optional(
           z.strictObject({
-            tested: about('The condition was true or false.', whole()),
-            noField: about('Null, or JSON without the field.', whole()),
-            notComparable: about('The field has a type that the operator does not take.', whole()),
-            notJson: about('Text that is not a JSON object or array.', whole()),
-            binary: whole(),
-            encoded: about('Names a schema, and was not decoded.', whole()),
-            example: about('What the field holds in a record that did not match, shortened.', z.optional(z.string())),
-            similarPath: about(
+            tested: withDescription('The condition was true or false.', integerField()),
+            noField: withDescription('Null, or JSON without the field.', integerField()),
+            notComparable: withDescription('The field has a type that the operator does not take.', integerField()),
+            notJson: withDescription('Text that is not a JSON object or array.', integerField()),
+            binary: integerField(),
+            encoded: withDescription('Names a schema, and was not decoded.', integerField()),
+            example: withDescription(
+              'What the field holds in a record that did not match, shortened.',
+              z.optional(z.string()),
+            ),
+            similarPath: withDescription(
               'A path that the records have, if the given one never occurred.',
               z.optional(z.string()),
             ),
@@ -217,31 +229,37 @@ export const recordOperations = {
     details:
       'The record is durable when the response arrives. A request is limited to 64 KiB; use a Kafka client for larger records.',
     body: z.strictObject({
-      partition: about('By default, the partition is chosen by the record key.', z.optional(index())),
+      partition: withDescription('By default, the partition is chosen by the record key.', z.optional(indexField())),
       key: z.optional(z.nullable(z.string())),
-      value: about('A null value is a tombstone, which deletes the key in a compacted topic.', z.nullable(z.string())),
+      value: withDescription(
+        'A null value is a tombstone, which deletes the key in a compacted topic.',
+        z.nullable(z.string()),
+      ),
       headers: z.optional(z.array(z.strictObject({ key: z.string(), value: z.nullable(z.string()) }))),
-      base64: about(
+      base64: withDescription(
         'The key, the value and the header values are base64 instead of text.',
         z._default(z.boolean(), false),
       ),
-      valueSchema: about(
+      valueSchema: withDescription(
         'Encodes the value, which is JSON text, with the latest version of this subject. The caller needs Read on the subject.',
-        z.optional(text(1000)),
+        z.optional(textField(1000)),
       ),
-      valueMessage: about('The Protobuf message; by default, the first of the schema.', z.optional(text(1000))),
+      valueMessage: withDescription(
+        'The Protobuf message; by default, the first of the schema.',
+        z.optional(textField(1000)),
+      ),
       valueFormat: format(
         "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is.",
       ),
-      keySchema: about('As `valueSchema`. A string key needs no quotes.', z.optional(text(1000))),
-      keyMessage: z.optional(text(1000)),
+      keySchema: withDescription('As `valueSchema`. A string key needs no quotes.', z.optional(textField(1000))),
+      keyMessage: z.optional(textField(1000)),
       keyFormat: format('As `valueFormat`.'),
     }),
     answer: z.strictObject({
-      partition: index(),
-      offset: whole(),
+      partition: indexField(),
+      offset: integerField(),
       timestampMs: z.int(),
-      warnings: about(
+      warnings: withDescription(
         'Present if the key or value was written with neither a schema nor a format, although the registry has the subject ' +
           '`TOPIC-key` or `TOPIC-value`.',
         z.optional(z.array(z.string())),

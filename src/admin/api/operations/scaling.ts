@@ -2,114 +2,120 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, named, text, whole } from '../fields.ts'
+import { withDescription, indexField, namedSchema, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 export const MOVES_LISTED_MAX = 100_000
 const NODES_MAX = 64
 
-const nodeIds = (description: string) => about(description, z.array(index()))
+const nodeIds = (description: string) => withDescription(description, z.array(indexField()))
 const limit = () =>
-  about(
+  withDescription(
     'The maximum number of partitions to list; default 500. The totals count all of them.',
-    z._default(whole(0, MOVES_LISTED_MAX), 500),
+    z._default(integerField(0, MOVES_LISTED_MAX), 500),
   )
 
 const move = () => ({
   topic: z.string(),
-  partition: index(),
+  partition: indexField(),
   replicas: nodeIds('The replicas before the move, the preferred leader first.'),
   target: nodeIds('The replicas after the move, the preferred leader first.'),
-  bytes: about('The bytes to copy, over all new replicas.', whole()),
+  bytes: withDescription('The bytes to copy, over all new replicas.', integerField()),
 })
 
-const reassignment = named(
+const reassignment = namedSchema(
   'Reassignment',
   z.strictObject({
     ...move(),
-    bytesCopied: whole(),
-    state: about(
+    bytesCopied: integerField(),
+    state: withDescription(
       '`queued`: it waits for other moves. `copying`: a new replica is catching up. `switching`: the voters are changing. ' +
         '`blocked`: it cannot continue; see `obstacle`.',
       z.enum(['queued', 'copying', 'switching', 'blocked']),
     ),
     obstacle: z.nullable(z.string()),
-    startedMs: about('When it was requested, in milliseconds since 1970.', whole()),
-    secondsRemaining: about('An estimate; null unless it is copying.', z.nullable(whole())),
+    startedMs: withDescription('When it was requested, in milliseconds since 1970.', integerField()),
+    secondsRemaining: withDescription('An estimate; null unless it is copying.', z.nullable(integerField())),
   }),
 )
 
-const progress = named(
+const progress = namedSchema(
   'ReassignmentProgress',
   z.strictObject({
-    partitions: about('How many partitions are being reassigned.', whole()),
-    blocked: about('How many of them cannot continue.', whole()),
-    obstacle: about('Why one of the blocked ones cannot continue.', z.nullable(z.string())),
-    bytesRemaining: whole(),
-    bytesPerSecond: whole(),
-    secondsRemaining: about('An estimate; null while there is none.', z.nullable(whole())),
-    throttle: about('`chronik.reassignment.max.bytes.per.second`; null if there is no limit.', z.nullable(whole())),
+    partitions: withDescription('How many partitions are being reassigned.', integerField()),
+    blocked: withDescription('How many of them cannot continue.', integerField()),
+    obstacle: withDescription('Why one of the blocked ones cannot continue.', z.nullable(z.string())),
+    bytesRemaining: integerField(),
+    bytesPerSecond: integerField(),
+    secondsRemaining: withDescription('An estimate; null while there is none.', z.nullable(integerField())),
+    throttle: withDescription(
+      '`chronik.reassignment.max.bytes.per.second`; null if there is no limit.',
+      z.nullable(integerField()),
+    ),
   }),
 )
 
-const load = named(
+const load = namedSchema(
   'NodeLoad',
   z.strictObject({
-    replicas: whole(),
-    leaders: about('The number of partitions whose preferred leader the node is.', whole()),
-    bytes: whole(),
+    replicas: integerField(),
+    leaders: withDescription('The number of partitions whose preferred leader the node is.', integerField()),
+    bytes: integerField(),
   }),
 )
 
 const deniedOperations = () =>
-  about(
+  withDescription(
     'The ACL operations on the cluster that the caller lacks, if any: `Alter` to carry this out, `AlterConfigs` to set a throttle.',
     z.optional(z.array(z.enum(['Alter', 'AlterConfigs']))),
   )
 
-const balancePlan = named(
+const balancePlan = namedSchema(
   'BalancePlan',
   z.strictObject({
-    partitions: about('How many partitions the plan changes; 0 if the cluster is balanced.', whole()),
-    copies: about('How many new replicas the plan creates.', whole()),
-    bytes: about('The bytes to copy.', whole()),
-    nodes: z.array(z.strictObject({ nodeId: index(), rack: z.nullable(z.string()), before: load, after: load })),
+    partitions: withDescription('How many partitions the plan changes; 0 if the cluster is balanced.', integerField()),
+    copies: withDescription('How many new replicas the plan creates.', integerField()),
+    bytes: withDescription('The bytes to copy.', integerField()),
+    nodes: z.array(z.strictObject({ nodeId: indexField(), rack: z.nullable(z.string()), before: load, after: load })),
     moves: z.array(
       z.strictObject({
         ...move(),
-        reason: about(
+        reason: withDescription(
           'The goal that the move serves. A move for `leaders` only reorders the replicas.',
           z.enum(['machines', 'racks', 'replicas', 'bytes', 'leaders']),
         ),
       }),
     ),
-    notes: about('Why a node gets no replicas.', z.array(z.string())),
+    notes: withDescription('Why a node gets no replicas.', z.array(z.string())),
     deniedOperations: deniedOperations(),
   }),
 )
 
-const removal = named(
+const removal = namedSchema(
   'Removal',
   z.strictObject({
     clusterId: z.string(),
-    node: index(),
-    state: about(
+    node: indexField(),
+    state: withDescription(
       '`leaving`: its replicas are moving away. `removed`: it can be switched off.',
       z.enum(['member', 'leaving', 'removed']),
     ),
     up: z.boolean(),
-    metadataVoter: about('Whether the node votes on the metadata.', z.boolean()),
-    replicas: about('How many replicas the node holds.', whole()),
-    bytes: about('Of a member: the bytes that its removal would copy.', whole()),
-    moves: about('Of a member: the moves that its removal would start.', z.array(z.strictObject(move()))),
-    obstacles: about('Why the node cannot be removed, or why its removal cannot finish.', z.array(z.string())),
+    metadataVoter: withDescription('Whether the node votes on the metadata.', z.boolean()),
+    replicas: withDescription('How many replicas the node holds.', integerField()),
+    bytes: withDescription('Of a member: the bytes that its removal would copy.', integerField()),
+    moves: withDescription('Of a member: the moves that its removal would start.', z.array(z.strictObject(move()))),
+    obstacles: withDescription(
+      'Why the node cannot be removed, or why its removal cannot finish.',
+      z.array(z.string()),
+    ),
     progress,
     deniedOperations: deniedOperations(),
   }),
 )
 
 const machine = () =>
-  about(
+  withDescription(
     'The node is the first shard of a machine, and the request is about all of its shards.',
     z._default(z.boolean(), false),
   )
@@ -127,7 +133,7 @@ export const scalingOperations = {
     details:
       'Blocked moves come first, and queued ones last. A change of the metadata voters is listed as `__cluster_metadata`.',
     query: z.strictObject({
-      topic: about('Lists only the partitions of this topic.', z.optional(text())),
+      topic: withDescription('Lists only the partitions of this topic.', z.optional(textField())),
       limit: limit(),
     }),
     answer: z.strictObject({ progress, moves: z.array(reassignment) }),
@@ -142,11 +148,11 @@ export const scalingOperations = {
     summary: 'Reassigns a partition to other nodes',
     details: 'The node responds when the target is recorded; the replicas move afterwards.',
     body: z.strictObject({
-      topic: text(),
-      partition: index(),
-      replicas: about(
+      topic: textField(),
+      partition: indexField(),
+      replicas: withDescription(
         'The target, the preferred leader first.',
-        z.array(index()).check(z.minLength(1), z.maxLength(NODES_MAX)),
+        z.array(indexField()).check(z.minLength(1), z.maxLength(NODES_MAX)),
       ),
     }),
     answer: z.strictObject({ replicas: nodeIds('The replicas before the move.') }),
@@ -161,10 +167,10 @@ export const scalingOperations = {
     subject: 'Cluster',
     summary: 'Cancels reassignments, so that the partitions return to their original replicas',
     body: z.strictObject({
-      topic: about('Default: all topics.', z.optional(text())),
-      partition: about('Default: all partitions of the topic.', z.optional(index())),
+      topic: withDescription('Default: all topics.', z.optional(textField())),
+      partition: withDescription('Default: all partitions of the topic.', z.optional(indexField())),
     }),
-    answer: z.strictObject({ cancelled: whole() }),
+    answer: z.strictObject({ cancelled: integerField() }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],
   },
   balancePlan: {
@@ -199,11 +205,11 @@ export const scalingOperations = {
     subject: 'Cluster',
     summary: 'Shows what the removal of a node would move, or how far it is',
     query: z.strictObject({
-      node: index(),
+      node: indexField(),
       machine: machine(),
-      waitMs: about(
+      waitMs: withDescription(
         'While the node is leaving, waits up to this long for its removal before responding.',
-        z._default(whole(0, 5_000), 0),
+        z._default(integerField(0, 5_000), 0),
       ),
       limit: limit(),
     }),
@@ -221,9 +227,9 @@ export const scalingOperations = {
     details:
       'The controller moves the replicas of a leaving node away, and then removes the node permanently. The request is safe to repeat.',
     body: z.strictObject({
-      node: index(),
+      node: indexField(),
       machine: machine(),
-      undo: about(
+      undo: withDescription(
         'Keeps the node, and cancels the moves away from it unless it is down. Replicas that have moved stay where they are.',
         z._default(z.boolean(), false),
       ),

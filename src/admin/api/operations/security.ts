@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import { about, named, text } from '../fields.ts'
+import { withDescription, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const subject = 'Users, ACLs and quotas'
@@ -10,35 +10,38 @@ const subject = 'Users, ACLs and quotas'
 /** The same limit that the controller applies to user names. */
 const NAME_CHARACTERS_MAX = 1000
 
-const password = about('The password is stored only as SCRAM credentials, and is never logged.', text(1000))
+const password = withDescription(
+  'The password is stored only as SCRAM credentials, and is never logged.',
+  textField(1000),
+)
 
 const keysOf = <T extends object>(table: T): (keyof T & string)[] => Object.keys(table) as (keyof T & string)[]
 
-const acl = named(
+const acl = namedSchema(
   'Acl',
   z.strictObject({
-    principal: about('The principal, such as `User:alice`; `User:*` is every user.', z.string()),
-    host: about("The client's IP address; `*` is every address.", z.string()),
+    principal: withDescription('The principal, such as `User:alice`; `User:*` is every user.', z.string()),
+    host: withDescription("The client's IP address; `*` is every address.", z.string()),
     permission: z.enum(['allow', 'deny']),
     operation: z.enum(['all', ...keysOf(AclOperation), 'twoPhaseCommit']),
-    resource: about('The resource type.', z.enum(keysOf(AclResource))),
-    name: about(
+    resource: withDescription('The resource type.', z.enum(keysOf(AclResource))),
+    name: withDescription(
       'The resource name; `*` is every resource of the type. The cluster is named `kafka-cluster`.',
       z.string(),
     ),
-    prefix: about('If true, the ACL covers every resource whose name starts with `name`.', z.boolean()),
+    prefix: withDescription('If true, the ACL covers every resource whose name starts with `name`.', z.boolean()),
   }),
 )
 
 const entityName = (what: string): z.ZodMiniOptional<z.ZodMiniNullable<z.ZodMiniString>> =>
-  about(
+  withDescription(
     `${what}; null stands for the default quota, which applies to every entity of this type that has no quota of its own.`,
     z.optional(z.nullable(z.string())),
   )
 
-const entity = named(
+const entity = namedSchema(
   'QuotaEntity',
-  about(
+  withDescription(
     'The quota entity: a user, a client id, a user together with a client id, or an IP address.',
     z.strictObject({
       user: entityName('A user name'),
@@ -69,7 +72,7 @@ export const securityOperations = {
     subject,
     summary: 'Creates a user',
     details: 'The user can authenticate with SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN.',
-    body: z.strictObject({ name: text(NAME_CHARACTERS_MAX), password }),
+    body: z.strictObject({ name: textField(NAME_CHARACTERS_MAX), password }),
     status: 204,
     errors: ['DUPLICATE_RESOURCE', 'POLICY_VIOLATION'],
   },
@@ -160,7 +163,7 @@ export const securityOperations = {
       '`controller_mutation_rate`; IP addresses can have `connection_creation_rate`.',
     body: z.strictObject({
       entity,
-      values: about(
+      values: withDescription(
         'A map from quota name to its new value; null removes a quota. Quotas that the request does not name are kept.',
         z.record(z.string(), z.nullable(z.number())),
       ),

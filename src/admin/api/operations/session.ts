@@ -1,20 +1,20 @@
 // Operations that identify the caller and log a browser in or out.
 
 import * as z from 'zod/mini'
-import { SESSION_HOURS_MAX, WAYS_IN } from '../../callers/ways.ts'
-import { about, named } from '../fields.ts'
+import { SESSION_HOURS_MAX, HTTP_AUTH_METHODS } from '../../callers/ways.ts'
+import { withDescription, namedSchema } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-const whoIsAsking = named(
+const whoIsAsking = namedSchema(
   'WhoIsAsking',
   z.strictObject({
-    principal: about(
+    principal: withDescription(
       'The principal of the caller as it appears in ACLs, such as `User:alice`; null if the caller must authenticate ' +
         'before any other request.',
       z.nullable(z.string()),
     ),
-    by: about('How the caller authenticated.', z.enum(WAYS_IN)),
-    ways: about('The authentication methods that the node accepts.', z.array(z.enum(['password', 'token']))),
+    by: withDescription('How the caller authenticated.', z.enum(HTTP_AUTH_METHODS)),
+    ways: withDescription('The authentication methods that the node accepts.', z.array(z.enum(['password', 'token']))),
   }),
 )
 

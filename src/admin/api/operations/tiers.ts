@@ -2,11 +2,11 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, next, text, whole } from '../fields.ts'
+import { withDescription, nextPageField, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const fence = z.strictObject({
-  state: about(
+  state: withDescription(
     'In the state `open`, this node may upload and delete objects. In the state `waiting`, the node may not upload or ' +
       'delete until the cluster has renewed its lease on the bucket after a restart. In the state `fenced`, the node may ' +
       'not upload or delete, and `reason` says why.',
@@ -29,35 +29,35 @@ export const tierOperations = {
       'has only a `next` value to continue with. Orphaned objects are left by interrupted uploads and ' +
       'deleted topics; nodes delete them automatically after a day.',
     body: z.strictObject({
-      remove: about('Whether orphaned objects are deleted.', z._default(z.boolean(), false)),
-      after: about(
+      remove: withDescription('Whether orphaned objects are deleted.', z._default(z.boolean(), false)),
+      after: withDescription(
         'Where the check continues: pass the `next` value of the previous response.',
-        z.optional(text(1000)),
+        z.optional(textField(1000)),
       ),
     }),
     answer: z.strictObject({
-      objects: about(
+      objects: withDescription(
         'The first thousand orphaned objects.',
-        z.array(z.strictObject({ name: z.string(), bytes: whole(), modifiedMs: z.int() })),
+        z.array(z.strictObject({ name: z.string(), bytes: integerField(), modifiedMs: z.int() })),
       ),
-      count: whole(),
-      bytes: whole(),
-      damaged: about(
+      count: integerField(),
+      bytes: integerField(),
+      damaged: withDescription(
         'Objects that belong to a tiered partition according to its manifest, but are missing or have the wrong size; at ' +
           'most 100 for each partition. The offset range `from` to `to` excludes `to`.',
         z.array(
           z.strictObject({
             topic: z.string(),
-            partition: whole(),
-            from: whole(),
-            to: whole(),
+            partition: integerField(),
+            from: integerField(),
+            to: integerField(),
             name: z.string(),
             problem: z.string(),
           }),
         ),
       ),
       fence,
-      next: next(),
+      next: nextPageField(),
     }),
     errors: ['UNREACHABLE'],
   },

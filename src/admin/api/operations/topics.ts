@@ -2,70 +2,87 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, named, next, page, text, whole } from '../fields.ts'
+import {
+  withDescription,
+  indexField,
+  namedSchema,
+  nextPageField,
+  paginationFields,
+  textField,
+  integerField,
+} from '../fields.ts'
 import type { Operation } from '../operation.ts'
-import { partition } from './cluster.ts'
+import { partitionViewSchema } from './cluster.ts'
 
 const INT32_MAX = 2 ** 31 - 1
 
 const topicRow = {
   name: z.string(),
-  id: about('The topic id, which is never reused.', z.string()),
+  id: withDescription('The topic id, which is never reused.', z.string()),
   internal: z.boolean(),
-  partitions: whole(),
-  replicationFactor: whole(),
-  bytes: about(
+  partitions: integerField(),
+  replicationFactor: integerField(),
+  bytes: withDescription(
     'The size on disk of one replica of each partition; null if a leader did not respond.',
-    z.nullable(whole()),
+    z.nullable(integerField()),
   ),
-  records: about(
+  records: withDescription(
     'The number of offsets in the log; a compacted topic holds fewer records than offsets. The count is null if a ' +
       'partition leader did not respond.',
-    z.nullable(whole()),
+    z.nullable(integerField()),
   ),
-  tieredBytes: about('The size of all partitions in tiered storage.', whole()),
-  underReplicated: about('Partitions with a replica outside the ISR.', whole()),
-  offline: about('Partitions without a leader.', whole()),
+  tieredBytes: withDescription('The size of all partitions in tiered storage.', integerField()),
+  underReplicated: withDescription('Partitions with a replica outside the ISR.', integerField()),
+  offline: withDescription('Partitions without a leader.', integerField()),
   cleanupPolicy: z.string(),
 }
 
 const tier = z.strictObject({
-  start: about('The first offset in tiered storage.', whole()),
-  end: about('The offset after the last one in tiered storage.', whole()),
-  segments: whole(),
-  bytes: whole(),
+  start: withDescription('The first offset in tiered storage.', integerField()),
+  end: withDescription('The offset after the last one in tiered storage.', integerField()),
+  segments: integerField(),
+  bytes: integerField(),
 })
 
-const topicDetail = named(
+const topicDetail = namedSchema(
   'TopicDetail',
   z.strictObject({
     ...topicRow,
-    configs: about('The configs that are overridden for this topic.', z.record(z.string(), z.string())),
-    tier: about(
+    configs: withDescription('The configs that are overridden for this topic.', z.record(z.string(), z.string())),
+    tier: withDescription(
       'Tiered storage totals of all partitions; null if the topic is not tiered and has no data left in tiered storage.',
       z.nullable(
         z.strictObject({
-          records: about('The number of offsets in tiered storage.', whole()),
-          bytes: whole(),
-          segments: whole(),
-          untiered: about(
+          records: withDescription('The number of offsets in tiered storage.', integerField()),
+          bytes: integerField(),
+          segments: integerField(),
+          untiered: withDescription(
             'The number of offsets not yet uploaded: at least those of the active segments. Null if a leader did not respond.',
-            z.nullable(whole()),
+            z.nullable(integerField()),
           ),
         }),
       ),
     ),
     partitionsDetail: z.array(
-      z.extend(partition, {
-        highWatermark: about('The high watermark; null if the partition leader did not respond.', z.nullable(whole())),
-        logStart: about('The log start offset; null if the leader did not respond.', z.nullable(whole())),
-        bytes: about('The size on disk of one replica; null if the leader did not respond.', z.nullable(whole())),
-        localStart: about(
+      z.extend(partitionViewSchema, {
+        highWatermark: withDescription(
+          'The high watermark; null if the partition leader did not respond.',
+          z.nullable(integerField()),
+        ),
+        logStart: withDescription(
+          'The log start offset; null if the leader did not respond.',
+          z.nullable(integerField()),
+        ),
+        bytes: withDescription(
+          'The size on disk of one replica; null if the leader did not respond.',
+          z.nullable(integerField()),
+        ),
+        localStart: withDescription(
           "The first offset on the leader's disk; earlier offsets are only in tiered storage. The offset is null if the " +
             'partition leader did not respond.',
-          z.nullable(whole()),
+          z.nullable(integerField()),
         ),
-        tier: about(
+        tier: withDescription(
           'The part of the partition that is in tiered storage; null if nothing is tiered.',
           z.nullable(tier),
         ),
@@ -85,17 +102,17 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Lists topics, sorted by name',
     query: z.strictObject({
-      search: about(
+      search: withDescription(
         'Only topics whose name contains this text; case-insensitive.',
         z.optional(z.string().check(z.maxLength(249))),
       ),
-      internal: about('Whether internal topics are listed.', z._default(z.boolean(), false)),
-      ...page(100, 1000),
+      internal: withDescription('Whether internal topics are listed.', z._default(z.boolean(), false)),
+      ...paginationFields(100, 1000),
     }),
     answer: z.strictObject({
-      topics: z.array(named('TopicRow', z.strictObject(topicRow))),
-      next: next(),
-      total: about('The number of topics on all pages.', whole()),
+      topics: z.array(namedSchema('TopicRow', z.strictObject(topicRow))),
+      next: nextPageField(),
+      total: withDescription('The number of topics on all pages.', integerField()),
     }),
   },
   createTopic: {
@@ -107,10 +124,10 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Creates a topic',
     body: z.strictObject({
-      name: about('A topic name consists of letters, digits, dots, underscores and hyphens.', text()),
-      partitions: about('Default: `num.partitions`.', z.optional(whole(1, INT32_MAX))),
-      replicationFactor: about('Default: `default.replication.factor`.', z.optional(whole(1, 32_767))),
-      configs: about(
+      name: withDescription('A topic name consists of letters, digits, dots, underscores and hyphens.', textField()),
+      partitions: withDescription('Default: `num.partitions`.', z.optional(integerField(1, INT32_MAX))),
+      replicationFactor: withDescription('Default: `default.replication.factor`.', z.optional(integerField(1, 32_767))),
+      configs: withDescription(
         'The topic configs, as a map from config name to value.',
         z.optional(z.record(z.string(), z.string())),
       ),
@@ -156,7 +173,7 @@ export const topicOperations = {
     summary: 'Adds partitions to a topic',
     details:
       'After partitions are added, new records may go to a different partition than older records with the same key.',
-    body: z.strictObject({ total: about('The new total number of partitions.', whole(1, INT32_MAX)) }),
+    body: z.strictObject({ total: withDescription('The new total number of partitions.', integerField(1, INT32_MAX)) }),
     answer: topicDetail,
     errors: [...UNKNOWN, 'INVALID_PARTITIONS'],
   },
@@ -180,8 +197,14 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes the oldest records of a partition',
-    body: z.strictObject({ partition: index(), before: about('Records below this offset are deleted.', whole()) }),
-    answer: z.strictObject({ partition: index(), logStart: about('The new log start offset.', whole()) }),
+    body: z.strictObject({
+      partition: indexField(),
+      before: withDescription('Records below this offset are deleted.', integerField()),
+    }),
+    answer: z.strictObject({
+      partition: indexField(),
+      logStart: withDescription('The new log start offset.', integerField()),
+    }),
     errors: [...UNKNOWN, 'OFFSET_OUT_OF_RANGE', 'POLICY_VIOLATION'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

@@ -2,34 +2,34 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
-import { about, index, named, next, page, whole } from '../fields.ts'
+import { withDescription, indexField, namedSchema, nextPageField, paginationFields, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 /** The maximum number of partitions for which one request looks up the producer that holds back the last stable offset. */
-export const HOLDERS_MAX = 100
+export const BLOCKING_PRODUCER_LOOKUPS_MAX = 100
 
 const transactionFields = {
   transactionalId: z.string(),
-  state: about(
+  state: withDescription(
     "Kafka's name of the state: `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit` or `CompleteAbort`.",
     z.string(),
   ),
-  coordinator: about('The node id of the transaction coordinator.', index()),
-  producerId: whole(),
-  producerEpoch: whole(),
-  timeoutMs: about("The producer's `transaction.timeout.ms`.", whole()),
-  startTimeMs: about(
+  coordinator: withDescription('The node id of the transaction coordinator.', indexField()),
+  producerId: integerField(),
+  producerEpoch: integerField(),
+  timeoutMs: withDescription("The producer's `transaction.timeout.ms`.", integerField()),
+  startTimeMs: withDescription(
     'When the current or last transaction began, in milliseconds since 1970; null if there was none.',
-    z.nullable(whole()),
+    z.nullable(integerField()),
   ),
-  openMs: about('How long the transaction has been open; null if none is.', z.nullable(whole())),
-  partitions: about(
+  openMs: withDescription('How long the transaction has been open; null if none is.', z.nullable(integerField())),
+  partitions: withDescription(
     'The number of partitions in the transaction that still need a marker, in the topics that the caller may describe.',
-    whole(),
+    integerField(),
   ),
 }
 
-const transactionRow = named('TransactionRow', z.strictObject(transactionFields))
+const transactionRow = namedSchema('TransactionRow', z.strictObject(transactionFields))
 
 const UNKNOWN = ['TRANSACTIONAL_ID_NOT_FOUND'] as const
 const { alter, describe } = AclOperation
@@ -43,19 +43,25 @@ export const transactionOperations = {
     subject: 'Transactions',
     summary: 'Lists open transactions, sorted by transactional id',
     query: z.strictObject({
-      all: about('Also list the transactional ids that have no open transaction.', z._default(z.boolean(), false)),
-      olderThanMs: about('Only transactions that began more than this many milliseconds ago.', z.optional(whole())),
-      search: about(
+      all: withDescription(
+        'Also list the transactional ids that have no open transaction.',
+        z._default(z.boolean(), false),
+      ),
+      olderThanMs: withDescription(
+        'Only transactions that began more than this many milliseconds ago.',
+        z.optional(integerField()),
+      ),
+      search: withDescription(
         'Only transactional ids that contain this text; case-insensitive.',
         z.optional(z.string().check(z.maxLength(249))),
       ),
-      ...page(100, 1000),
+      ...paginationFields(100, 1000),
     }),
     answer: z.strictObject({
       transactions: z.array(transactionRow),
-      next: next(),
-      total: about('The number of transactional ids on all pages.', whole()),
-      complete: about(
+      next: nextPageField(),
+      total: withDescription('The number of transactional ids on all pages.', integerField()),
+      complete: withDescription(
         'False if a coordinator is unavailable or moving, so that its transactions are missing.',
         z.boolean(),
       ),
@@ -68,19 +74,19 @@ export const transactionOperations = {
     needs: { named: { transactionalId: describe }, each: { topic: [describe] } },
     subject: 'Transactions',
     summary: 'Describes a transactional id, and the partitions of its transaction',
-    answer: named(
+    answer: namedSchema(
       'TransactionDetail',
       z.strictObject({
         ...transactionFields,
         partitionsDetail: z.array(
           z.strictObject({
             topic: z.string(),
-            partition: index(),
-            lastStableOffset: about('Null if the leader did not respond.', z.nullable(whole())),
-            highWatermark: about('Null if the leader did not respond.', z.nullable(whole())),
-            holdsBack: about(
+            partition: indexField(),
+            lastStableOffset: withDescription('Null if the leader did not respond.', z.nullable(integerField())),
+            highWatermark: withDescription('Null if the leader did not respond.', z.nullable(integerField())),
+            holdsBack: withDescription(
               'Whether this transaction holds back the last stable offset. Null if the leader did not respond, or if the ' +
-                `partition is not among the ${HOLDERS_MAX} that are held back most.`,
+                `partition is not among the ${BLOCKING_PRODUCER_LOOKUPS_MAX} that are held back most.`,
               z.nullable(z.boolean()),
             ),
           }),
@@ -101,10 +107,10 @@ export const transactionOperations = {
       'The abort is durable when the response arrives, and the markers follow. A transaction whose commit is decided cannot be ' +
       'aborted. The caller needs Describe on the transactional id and Alter on the cluster.',
     body: z.strictObject({
-      startTimeMs: about(
+      startTimeMs: withDescription(
         'The `startTimeMs` of the transaction to abort. If the producer has begun another transaction since, the request is ' +
           'refused. By default, whichever transaction is open is aborted.',
-        z.optional(whole()),
+        z.optional(integerField()),
       ),
     }),
     status: 204,
@@ -118,27 +124,27 @@ export const transactionOperations = {
     subject: 'Transactions',
     summary: 'Lists the partitions of a topic whose last stable offset a transaction holds back',
     answer: z.strictObject({
-      partitions: about(
-        `At most ${HOLDERS_MAX}: those with the most offsets held back, sorted by partition.`,
+      partitions: withDescription(
+        `At most ${BLOCKING_PRODUCER_LOOKUPS_MAX}: those with the most offsets held back, sorted by partition.`,
         z.array(
           z.strictObject({
-            partition: index(),
-            lastStableOffset: whole(),
-            highWatermark: whole(),
-            openMs: about(
+            partition: indexField(),
+            lastStableOffset: integerField(),
+            highWatermark: integerField(),
+            openMs: withDescription(
               'How long the transaction has been open; null if no coordinator reported it, because its coordinator is ' +
                 'unavailable or the transaction is orphaned.',
-              z.nullable(whole()),
+              z.nullable(integerField()),
             ),
-            transaction: about(
+            transaction: withDescription(
               'Null if no coordinator reported it, or if the caller may not describe its transactional id.',
               z.nullable(transactionRow),
             ),
           }),
         ),
       ),
-      total: about('The number of partitions that are held back.', whole()),
-      complete: about('False if a partition leader or a coordinator did not respond.', z.boolean()),
+      total: withDescription('The number of partitions that are held back.', integerField()),
+      complete: withDescription('False if a partition leader or a coordinator did not respond.', z.boolean()),
     }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION'],
   },

@@ -3,71 +3,74 @@
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/rights.ts'
 import { EVENT_KINDS } from '../../watch/event-log.ts'
-import { about, index, named, whole } from '../fields.ts'
+import { withDescription, indexField, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const milliseconds = z.nullable(z.number().check(z.gte(0)))
-const times = named(
+const times = namedSchema(
   'Times',
-  about(
+  withDescription(
     'Latencies over the last five seconds, in milliseconds; null if there were no samples.',
     z.strictObject({ p50: milliseconds, p99: milliseconds, max: milliseconds }),
   ),
 )
 
-const work = named(
+const work = namedSchema(
   'NodeWork',
   z.strictObject({
-    nodeId: index(),
-    atMs: about('Milliseconds since 1970, by the clock of the node.', whole()),
+    nodeId: indexField(),
+    atMs: withDescription('Milliseconds since 1970, by the clock of the node.', integerField()),
     up: z.literal(true),
-    producedBytes: about(
+    producedBytes: withDescription(
       'Bytes that the node accepted as partition leader. All counters count from the start of the node.',
-      whole(),
+      integerField(),
     ),
-    producedRecords: whole(),
-    fetchedBytes: about('Bytes sent to consumers.', whole()),
-    requests: whole(),
-    requestErrors: whole(),
+    producedRecords: integerField(),
+    fetchedBytes: withDescription('Bytes sent to consumers.', integerField()),
+    requests: integerField(),
+    requestErrors: integerField(),
     produceMs: times,
-    fetchMs: about('Fetch latency, including the wait for records.', times),
-    commitMs: about('The time from an append until a majority holds it.', times),
-    syncMs: about('The fsync latency of the journal.', times),
-    connections: about('Open connections from Kafka clients.', whole()),
-    memoryBytes: whole(),
+    fetchMs: withDescription('Fetch latency, including the wait for records.', times),
+    commitMs: withDescription('The time from an append until a majority holds it.', times),
+    syncMs: withDescription('The fsync latency of the journal.', times),
+    connections: withDescription('Open connections from Kafka clients.', integerField()),
+    memoryBytes: integerField(),
     cpuSeconds: z.number(),
-    eventLoopMs: about('The p99 of the event loop delay.', z.number()),
-    diskFreeBytes: z.nullable(whole()),
-    diskSizeBytes: z.nullable(whole()),
-    logBytes: about('The total size of all replicas on the node.', whole()),
-    leaders: about('The number of partitions that the node leads.', whole()),
-    uptimeSeconds: whole(),
+    eventLoopMs: withDescription('The p99 of the event loop delay.', z.number()),
+    diskFreeBytes: z.nullable(integerField()),
+    diskSizeBytes: z.nullable(integerField()),
+    logBytes: withDescription('The total size of all replicas on the node.', integerField()),
+    leaders: withDescription('The number of partitions that the node leads.', integerField()),
+    uptimeSeconds: integerField(),
   }),
 )
 
-const nodeStats = named(
+const nodeStats = namedSchema(
   'NodeStats',
   z.discriminatedUnion('up', [
     work,
     z.strictObject({
-      nodeId: index(),
-      atMs: whole(),
-      up: about('The node is down or does not respond.', z.literal(false)),
+      nodeId: indexField(),
+      atMs: integerField(),
+      up: withDescription('The node is down or does not respond.', z.literal(false)),
     }),
   ]),
 )
 
-const event = named(
+const event = namedSchema(
   'Event',
   z.strictObject({
-    id: about('The event id, which stays the same when the event repeats and its count rises.', z.string()),
-    atMs: about('When the event first happened, by the clock of the node.', whole()),
-    nodeId: about('The node that reports the event.', index()),
+    id: withDescription('The event id, which stays the same when the event repeats and its count rises.', z.string()),
+    atMs: withDescription('When the event first happened, by the clock of the node.', integerField()),
+    nodeId: withDescription('The node that reports the event.', indexField()),
     level: z.enum(['info', 'warn', 'error']),
     kind: z.enum(EVENT_KINDS),
     message: z.string(),
     fields: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])),
-    count: about('How often the event happened; absent if it happened only once.', z.optional(whole(2))),
+    count: withDescription(
+      'How often the event happened; absent if it happened only once.',
+      z.optional(integerField(2)),
+    ),
   }),
 )
 
@@ -90,11 +93,14 @@ export const watchOperations = {
     subject: 'Watching',
     summary: 'Returns the recent statistics of each node',
     query: z.strictObject({
-      seconds: about('How many seconds of statistics to return; at most 15 minutes.', z._default(whole(1, 900), 900)),
+      seconds: withDescription(
+        'How many seconds of statistics to return; at most 15 minutes.',
+        z._default(integerField(1, 900), 900),
+      ),
     }),
     answer: z.strictObject({
-      intervalSeconds: whole(),
-      nodes: z.array(z.strictObject({ nodeId: index(), samples: z.array(work) })),
+      intervalSeconds: integerField(),
+      nodes: z.array(z.strictObject({ nodeId: indexField(), samples: z.array(work) })),
     }),
   },
   events: {
@@ -107,15 +113,18 @@ export const watchOperations = {
     details:
       'Each node keeps its last 1,000 events in memory. An event that repeats is returned again, with the same id and a higher count.',
     query: z.strictObject({
-      after: about(
+      after: withDescription(
         'Pass the `next` value of an earlier response to get only the events since that response.',
         z.optional(z.string().check(z.regex(/^(\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*)?$/))),
       ),
-      limit: about('The maximum number of events; default 200.', z._default(whole(1, 3000), 200)),
+      limit: withDescription('The maximum number of events; default 200.', z._default(integerField(1, 3000), 200)),
     }),
     answer: z.strictObject({
       events: z.array(event),
-      next: about('Pass this value as the `after` parameter, now or later, to get the events that follow.', z.string()),
+      next: withDescription(
+        'Pass this value as the `after` parameter, now or later, to get the events that follow.',
+        z.string(),
+      ),
     }),
   },
   stream: {

@@ -4,7 +4,7 @@ import type { LinkChange } from '../../../controller/alter-links.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import { type alterLinksApi, LinkAction } from '../../../protocol/messages/link.ts'
-import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
@@ -53,7 +53,7 @@ function isAllowed({ authorizer }: Services, context: RequestContext, { action, 
   if (!authorizer.allows(context, write, AclResource.topic, name)) return false
   return (
     action !== LinkAction.create ||
-    allowsOnCluster(quietly(authorizer), context, create) ||
+    allowsOnCluster(withoutDenialLogging(authorizer), context, create) ||
     authorizer.allows(context, create, AclResource.topic, name)
   )
 }

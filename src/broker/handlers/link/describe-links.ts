@@ -3,8 +3,8 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeLinksApi } from '../../../protocol/messages/link.ts'
-import { quietly } from '../../../security/authorizer.ts'
-import { visibleProblems } from '../../../security/link-problems.ts'
+import { withoutDenialLogging } from '../../../security/authorizer.ts'
+import { visibleLinkProblems } from '../../../security/link-problems.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
@@ -24,7 +24,7 @@ export function describeLinksHandler(
     async handle(context: RequestContext, request) {
       if (!(await catchUp())) return failed(request, ErrorCode.REQUEST_TIMED_OUT)
       const { links, linkReports, topicsById } = services.controller.image
-      const authorizer = quietly(services.authorizer)
+      const authorizer = withoutDenialLogging(services.authorizer)
       const topics = [...links].flatMap(([topicId, link]) => {
         const { name, partitions: all } = topicsById.get(topicId)!
         if (!authorizer.allows(context, AclOperation.describe, AclResource.topic, name)) return []
@@ -33,7 +33,7 @@ export function describeLinksHandler(
       })
       const reports = Array.from(linkReports.values(), (report) => ({
         ...report,
-        problems: visibleProblems(report.problems, (operation, resource, name) =>
+        problems: visibleLinkProblems(report.problems, (operation, resource, name) =>
           authorizer.allows(context, operation, resource, name),
         ),
       }))

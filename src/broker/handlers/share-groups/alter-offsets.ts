@@ -8,7 +8,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { alterShareGroupOffsets } from '../../../protocol/messages/alter-share-group-offsets.ts'
 import { ZERO_UUID } from '../../../protocol/schema.ts'
 import { shareGroupIdProblem, UNSET_START_OFFSET } from '../../../protocol/share-state-port.ts'
-import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
@@ -18,7 +18,7 @@ import {
   catchUpIfUnknown,
   errorFieldsOf,
   onShareGroupCoordinator,
-  shareGroupRefusal,
+  shareGroupAccessError,
 } from './coordinator.ts'
 
 type Request = RequestOf<typeof alterShareGroupOffsets>
@@ -38,7 +38,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
 
   async handle(context: RequestContext, { groupId, topics }: Request): Promise<Response> {
     const services = this.services
-    const refusal = shareGroupRefusal(services, context, AclOperation.read, groupId)
+    const refusal = shareGroupAccessError(services, context, AclOperation.read, groupId)
     if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
     const problem = shareGroupIdProblem(groupId)
     if (problem !== undefined) {
@@ -52,7 +52,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
     await catchUpIfUnknown(services, [...allowed])
     const checked = topics.map((topic) => this.#check(topic, allowed.has(topic.topicName)))
     const valid = validOffsets(checked)
-    const isOfRestore = this.#isOfRestore(context, valid)
+    const isOfRestore = this.#isFromRestore(context, valid)
     const outcome = await onShareGroupCoordinator(services, groupId, (host) =>
       alterShareOffsets(host, groupId, valid, { isOfRestore }),
     )
@@ -96,7 +96,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
   }
 
   /** True if the request comes from a restore, which may set offsets even if the group has members waiting for them. */
-  #isOfRestore(context: RequestContext, topics: readonly TopicStartOffsets[]): boolean {
+  #isFromRestore(context: RequestContext, topics: readonly TopicStartOffsets[]): boolean {
     const { controller, authorizer } = this.services
     const isBeingRestored = ({ topicId }: TopicStartOffsets): boolean => {
       const topic = controller.image.topicsById.get(topicId)
@@ -105,7 +105,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
     return (
       topics.length > 0 &&
       topics.every(isBeingRestored) &&
-      allowsOnCluster(quietly(authorizer), context, AclOperation.alter)
+      allowsOnCluster(withoutDenialLogging(authorizer), context, AclOperation.alter)
     )
   }
 }

@@ -10,7 +10,7 @@ import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 
 /** Checks the feature level and the group ACL. Returns the error, or undefined if the request may proceed. */
-export function shareGroupRefusal(
+export function shareGroupAccessError(
   { controller, authorizer }: Services,
   context: RequestContext,
   operation: AclOperation,
@@ -29,7 +29,7 @@ export function onShareGroupCoordinator<Response>(
   groupId: string,
   act: (host: GroupHost) => Promise<Response | GroupError>,
 ): Promise<Response | GroupError> {
-  const { shard, errorCode } = groups.route(groupId)
+  const { coordinatorPartition: shard, errorCode } = groups.route(groupId)
   return shard === undefined ? Promise.resolve(new GroupError(errorCode)) : act(shard.host)
 }
 

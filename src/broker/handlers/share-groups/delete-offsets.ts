@@ -15,7 +15,7 @@ import {
   catchUpIfUnknown,
   errorFieldsOf,
   onShareGroupCoordinator,
-  shareGroupRefusal,
+  shareGroupAccessError,
 } from './coordinator.ts'
 
 type Request = RequestOf<typeof deleteShareGroupOffsets>
@@ -28,7 +28,7 @@ export class DeleteShareGroupOffsetsHandler extends BrokerHandler<Request, Respo
 
   async handle(context: RequestContext, { groupId, topics }: Request): Promise<Response> {
     const services = this.services
-    const refusal = shareGroupRefusal(services, context, AclOperation.delete, groupId)
+    const refusal = shareGroupAccessError(services, context, AclOperation.delete, groupId)
     if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
     const names = [...new Set(topics.map(({ topicName }) => topicName))]
     const allowed = new Set(

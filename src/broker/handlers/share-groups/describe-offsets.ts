@@ -5,12 +5,12 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeShareGroupOffsets } from '../../../protocol/messages/describe-share-group-offsets.ts'
 import { ZERO_UUID } from '../../../protocol/schema.ts'
-import { quietly } from '../../../security/authorizer.ts'
+import { withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { SharePartitionFigures } from '../../../share/share-figures.ts'
+import type { SharePartitionStats } from '../../../share/share-figures.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { errorFieldsOf, shareGroupRefusal } from './coordinator.ts'
+import { errorFieldsOf, shareGroupAccessError } from './coordinator.ts'
 
 type Request = RequestOf<typeof describeShareGroupOffsets>
 type Response = ResponseInputOf<typeof describeShareGroupOffsets>
@@ -50,7 +50,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
   }
 
   async #describe(context: RequestContext, { groupId, topics }: AskedGroup): Promise<DescribedGroup> {
-    const refusal = shareGroupRefusal(this.services, context, AclOperation.describe, groupId)
+    const refusal = shareGroupAccessError(this.services, context, AclOperation.describe, groupId)
     if (refusal !== undefined) return described(groupId, refusal)
     return described(
       groupId,
@@ -64,7 +64,9 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     const { errorCode, partitions } = await share.describe(groupId)
     if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
     return [...Map.groupBy(partitions, ({ topic }) => topic)]
-      .filter(([name]) => quietly(authorizer).allows(context, AclOperation.describe, AclResource.topic, name))
+      .filter(([name]) =>
+        withoutDenialLogging(authorizer).allows(context, AclOperation.describe, AclResource.topic, name),
+      )
       .map(([topicName, ofTopic]) => ({ topicName, topicId: ofTopic[0]!.topicId, partitions: ofTopic.map(withState) }))
   }
 
@@ -108,7 +110,7 @@ function described(groupId: string, topics: readonly DescribedTopic[] | GroupErr
   return { groupId, topics, errorCode: ErrorCode.NONE }
 }
 
-function withState(figures: SharePartitionFigures): DescribedPartition {
+function withState(figures: SharePartitionStats): DescribedPartition {
   const { partition, startOffset, leaderEpoch, lag, inFlight, redelivered, deadLettered, archived, deadLetterError } =
     figures
   return {

@@ -9,7 +9,7 @@ import { authorizedOperations } from '../../../security/authorized-operations.ts
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { errorFieldsOf, onShareGroupCoordinator, shareGroupRefusal } from './coordinator.ts'
+import { errorFieldsOf, onShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
 
 type Request = RequestOf<typeof shareGroupDescribe>
 type Response = ResponseInputOf<typeof shareGroupDescribe>
@@ -38,7 +38,7 @@ export class ShareGroupDescribeHandler extends BrokerHandler<Request, Response> 
     const services = this.services
     const { describe } = AclOperation
     const group =
-      shareGroupRefusal(services, context, describe, groupId) ??
+      shareGroupAccessError(services, context, describe, groupId) ??
       (await onShareGroupCoordinator(services, groupId, (host) => describeShareGroup(host, groupId)))
     if (group instanceof GroupError) return group
     const assigned = group.members.flatMap(({ assignment }) => assignment.topicPartitions)

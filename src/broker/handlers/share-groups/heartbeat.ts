@@ -3,7 +3,7 @@
 import { GroupError } from '../../../groups/group-batch.ts'
 import {
   heartbeatShareGroup,
-  shareHeartbeatProblem,
+  validateShareHeartbeat,
   type ShareHeartbeatRequest as Request,
   type ShareHeartbeatResponse as Response,
 } from '../../../groups/share/heartbeat.ts'
@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { errorFieldsOf, onShareGroupCoordinator, shareGroupRefusal } from './coordinator.ts'
+import { errorFieldsOf, onShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
 
 export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -38,9 +38,9 @@ export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response>
 
   #refusal(context: RequestContext, request: Request): GroupError | undefined {
     const { authorizer, config } = this.services
-    const refusal = shareGroupRefusal(this.services, context, AclOperation.read, request.groupId)
+    const refusal = shareGroupAccessError(this.services, context, AclOperation.read, request.groupId)
     if (refusal !== undefined) return refusal
-    const problem = shareHeartbeatProblem(request, config['chronik.topics.max'])
+    const problem = validateShareHeartbeat(request, config['chronik.topics.max'])
     if (problem !== undefined) return new GroupError(ErrorCode.INVALID_REQUEST, problem)
     const mayDescribe = (topic: string): boolean =>
       authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)

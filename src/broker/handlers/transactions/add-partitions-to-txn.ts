@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
-import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import { packPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
@@ -38,7 +38,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const isBroker =
       context.version >= BATCHED_SINCE &&
-      allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
+      allowsOnCluster(withoutDenialLogging(this.#services.authorizer), context, AclOperation.clusterAction)
     const asked = transactionsOf(context, request)
     if (asked.length > TRANSACTIONS_MAX) return this.failed(request, ErrorCode.INVALID_REQUEST, context)
     const errors = await Promise.all(asked.map((one) => this.#handleOne(context, one, isBroker)))

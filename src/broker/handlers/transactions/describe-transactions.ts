@@ -4,7 +4,7 @@ import { Turns } from '../../../env/turns.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeTransactions } from '../../../protocol/messages/describe-transactions.ts'
-import { quietly } from '../../../security/authorizer.ts'
+import { withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import { unpackPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
@@ -58,7 +58,7 @@ export class DescribeTransactionsHandler implements ApiHandler<Request, Response
       producerEpoch: metadata.producerEpoch,
       topics: unpackPartitions(metadata.partitions)
         .map(([topic, partitions]) => ({ topic, partitions }))
-        .filter(({ topic }) => quietly(authorizer).allows(context, describe, AclResource.topic, topic)),
+        .filter(({ topic }) => withoutDenialLogging(authorizer).allows(context, describe, AclResource.topic, topic)),
     }
   }
 }

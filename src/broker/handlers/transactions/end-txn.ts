@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { endTxn } from '../../../protocol/messages/end-txn.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
-import { CLOSE_CONNECTION, type Outcome, type RequestContext } from '../../handler.ts'
+import { CLOSE_CONNECTION, type HandlerOutcome, type RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 import { fencedErrorFor, mayUseTransactionalId } from './transaction-access.ts'
 
@@ -25,7 +25,7 @@ export class EndTxnHandler implements ApiHandler<Request, Response> {
     this.#services = services
   }
 
-  async handle(context: RequestContext, request: Request): Promise<Outcome<Response>> {
+  async handle(context: RequestContext, request: Request): Promise<HandlerOutcome<Response>> {
     const { authorizer, transactions } = this.#services
     const { transactionalId, ...end } = request
     if (!mayUseTransactionalId(authorizer, context, transactionalId)) {

@@ -5,7 +5,7 @@ import { PatternMatcher } from '../../../groups/consumer/pattern-matcher.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { listTransactions } from '../../../protocol/messages/list-transactions.ts'
-import { quietly } from '../../../security/authorizer.ts'
+import { withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import { STORED_TRANSACTION_STATES } from '../../../transactions/transaction-metadata.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
@@ -37,7 +37,7 @@ export class ListTransactionsHandler implements ApiHandler<Request, Response> {
     const { transactions, env } = this.#services
     const rows = await transactions.list()
     if (typeof rows === 'number') return this.failed(request, rows)
-    const authorizer = quietly(this.#services.authorizer)
+    const authorizer = withoutDenialLogging(this.#services.authorizer)
     const states = new Set(request.stateFilters)
     const producerIds = new Set(request.producerIdFilters)
     const { durationFilter } = request
@@ -69,7 +69,7 @@ export class ListTransactionsHandler implements ApiHandler<Request, Response> {
     if (pattern === '') return listed
     const ids = listed.map(({ transactionalId }) => transactionalId)
     const longest = ids.reduce((most, { length }) => Math.max(most, length), 0)
-    if ((await this.#matcher.problemOf(pattern, longest)) !== undefined) return undefined
+    if ((await this.#matcher.validate(pattern, longest)) !== undefined) return undefined
     const matched = new Set(
       await this.#matcher.matching(
         pattern,

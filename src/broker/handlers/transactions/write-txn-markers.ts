@@ -4,7 +4,7 @@ import { topicNameProblem } from '../../../controller/topic-names.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { writeTxnMarkers } from '../../../protocol/messages/write-txn-markers.ts'
-import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../../security/authorizer.ts'
 import { AclOperation } from '../../../security/rights.ts'
 import type { ProducerInPartition } from '../../../transactions/transitions.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
@@ -33,7 +33,7 @@ export class WriteTxnMarkersHandler implements ApiHandler<Request, Response> {
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { authorizer, transactions } = this.#services
     const isAllowed =
-      allowsOnCluster(quietly(authorizer), context, AclOperation.clusterAction) ||
+      allowsOnCluster(withoutDenialLogging(authorizer), context, AclOperation.clusterAction) ||
       allowsOnCluster(authorizer, context, AclOperation.alter)
     if (!isAllowed) return this.failed(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     const asked = request.markers.flatMap(({ producerId, producerEpoch, topics }) =>

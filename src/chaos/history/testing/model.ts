@@ -3,7 +3,7 @@
 
 import { Prng } from '../../../env/sim/prng.ts'
 import type { History, CallOutcome, SeenRecord, SentRecord } from '../history.ts'
-import { Recorder, type Begun } from '../recorder.ts'
+import { Recorder, type OperationInvocation } from '../recorder.ts'
 
 interface Batch {
   readonly offset: number
@@ -233,7 +233,7 @@ export class Model {
 
   #bytes(): void {
     const log = this.#chance.pick(this.#logs)
-    const begun: Begun = this.#recorder.begin('auditor')
+    const begun: OperationInvocation = this.#recorder.begin('auditor')
     const { topic, partition } = log
     const batches = log.batches.map(({ offset, count }) => ({
       offset,

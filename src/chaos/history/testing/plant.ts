@@ -2,10 +2,10 @@
 
 import type { Prng } from '../../../env/sim/prng.ts'
 import type { AnomalyName } from '../anomaly.ts'
-import type { Final, History, HistoryOperation, Poll, Produce, SeenRecord } from '../history.ts'
+import type { FinalRead, History, HistoryOperation, Poll, Produce, SeenRecord } from '../history.ts'
 
 /** Returns the history with an error planted, or undefined if the history has no suitable operation. */
-export type Plant = (history: History, chance: Prng) => History | undefined
+export type AnomalyInjector = (history: History, chance: Prng) => History | undefined
 
 function pick<T>(chance: Prng, items: readonly T[]): T | undefined {
   return items.length === 0 ? undefined : chance.pick(items)
@@ -15,7 +15,7 @@ function replaced(history: History, old: HistoryOperation, ...by: HistoryOperati
   return history.flatMap((op) => (op === old ? by : [op]))
 }
 
-function finals(history: History): Final[] {
+function finals(history: History): FinalRead[] {
   return history.filter((op) => op.kind === 'final')
 }
 
@@ -31,8 +31,8 @@ function same(a: SeenRecord, b: { readonly topic: string; readonly partition: nu
 function acknowledged(
   history: History,
   chance: Prng,
-  accept: (op: Produce, read: SeenRecord, final: Final) => boolean = () => true,
-): { readonly op: Produce; readonly read: SeenRecord; readonly final: Final } | undefined {
+  accept: (op: Produce, read: SeenRecord, final: FinalRead) => boolean = () => true,
+): { readonly op: Produce; readonly read: SeenRecord; readonly final: FinalRead } | undefined {
   const sent = new Map(
     produces(history).flatMap((op) =>
       op.records
@@ -68,7 +68,7 @@ function withRecords(op: Poll, out: readonly SeenRecord[], into: readonly SeenRe
   return { ...op, records: [...op.records.filter((r) => !out.includes(r)), ...into] }
 }
 
-export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
+export const anomalyInjectors: Readonly<Partial<Record<AnomalyName, AnomalyInjector>>> = {
   'lost-write': (history, chance) => {
     const found = acknowledged(
       history,

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId, asOffset, type LogId } from '../../../base/brand.ts'
-import { KNOWN_LEVELS, type LevelRange } from '../../../base/format-level.ts'
+import { KNOWN_LEVELS, type FeatureLevelRange } from '../../../base/format-level.ts'
 import type { Voter } from '../../../base/voter.ts'
 import { ReplicatedLogDouble } from '../../../replicated-log/testing/double.ts'
 import type { CommandResult } from '../../commands.ts'
 import { Controller } from '../../controller.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts'
-import { portsOf } from '../../testing/controller-double.ts'
+import { fakeEnvOf } from '../../testing/controller-double.ts'
 import { groupOf } from '../groups.ts'
 import { nodeIdsOf } from '../membership.ts'
 import { FakeClock } from '../../../env/testing/fake-clock.ts'
@@ -19,14 +19,14 @@ export const voterOn = (id: number): Voter => ({ nodeId: asNodeId(id), directory
 export class MovingCluster {
   readonly down = new Set<number>()
   readonly #time = new FakeClock()
-  readonly #ports = { ...portsOf(this.#time), log: new FakeLogger() }
+  readonly #ports = { ...fakeEnvOf(this.#time), log: new FakeLogger() }
   readonly #log = new ReplicatedLogDouble({ id: METADATA_LOG_ID })
   readonly #configs: ReadonlyMap<string, string>
-  readonly #levels: LevelRange
+  readonly #levels: FeatureLevelRange
   #epoch = 1
   controller!: Controller
 
-  private constructor(configs: Readonly<Record<string, string>>, levels: LevelRange) {
+  private constructor(configs: Readonly<Record<string, string>>, levels: FeatureLevelRange) {
     this.#configs = new Map(Object.entries(configs))
     this.#levels = levels
   }

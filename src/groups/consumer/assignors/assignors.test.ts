@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { below, type Random, seeded } from '../../../protocol/testing/random.ts'
+import { randomIntBelow, type Random, mulberry32 } from '../../../protocol/testing/random.ts'
 import { type Assignment, partitionCountOf } from '../../heartbeat/assignment.ts'
 import type { AssignableMember, AssignableTopic, ServerAssignor } from './assignor.ts'
 import { assignByRange } from './range.ts'
@@ -31,7 +31,10 @@ const subscribes = ({ topics }: AssignableMember, id: string): boolean =>
 
 /** Members come and go, and topics are replaced by ones of other sizes. */
 function changed(random: Random, before: readonly AssignableMember[], isMixed: boolean): AssignableMember[] {
-  const topics = [...'tuvw'].map((topicId): AssignableTopic => ({ topicId, partitionCount: 1 + below(random, 12) }))
+  const topics = [...'tuvw'].map((topicId): AssignableTopic => ({
+    topicId,
+    partitionCount: 1 + randomIntBelow(random, 12),
+  }))
   const all = new Set(topics)
   return [...'abcdefgh']
     .filter(() => random() < 0.7)
@@ -44,7 +47,7 @@ function changed(random: Random, before: readonly AssignableMember[], isMixed: b
 }
 
 test('uniform is balanced, and changes nothing when it runs again', () => {
-  const random = seeded(1)
+  const random = mulberry32(1)
   let members: AssignableMember[] = []
   for (let step = 0; step < 300; step++) {
     members = run(assignUniformly, changed(random, members, step % 3 > 0))
@@ -57,7 +60,7 @@ test('uniform is balanced, and changes nothing when it runs again', () => {
 })
 
 test('with equal subscriptions, uniform keeps as many partitions in place as balance allows', () => {
-  const random = seeded(2)
+  const random = mulberry32(2)
   let members: AssignableMember[] = []
   for (let step = 0; step < 200; step++) {
     const before = changed(random, members, false)
@@ -91,7 +94,7 @@ test('with 1,000 members, a leave affects only the first few, and a rejoin takes
 })
 
 test('range co-partitions equal topics, and static members keep their ranges', () => {
-  const random = seeded(3)
+  const random = mulberry32(3)
   for (let step = 0; step < 100; step++) run(assignByRange, changed(random, [], true))
   const topics = new Set([...'tu'].map((topicId) => ({ topicId, partitionCount: 5 })))
   for (const ids of ['abc', 'cba']) {

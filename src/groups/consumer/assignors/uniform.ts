@@ -48,7 +48,7 @@ export function assignUniformly(input: AssignorInput): Map<string, Assignment> {
   balanceQuotas(pools)
   for (const pool of pools) {
     releaseExcess(pool, input)
-    dealUnassigned(pool)
+    assignRoundRobin(pool)
   }
   for (const { topicId, targets } of topics) {
     targets.forEach((share, partition) => {
@@ -135,7 +135,7 @@ function releaseExcess(pool: Pool, { ownerOf }: AssignorInput): void {
 }
 
 /** Assigns the remaining partitions round-robin, so that each topic is spread over the members. */
-function dealUnassigned(pool: Pool): void {
+function assignRoundRobin(pool: Pool): void {
   const queue = pool.shares.filter(({ count, quota }) => count < quota)
   let next = 0
   for (const { targets } of pool.topics) {

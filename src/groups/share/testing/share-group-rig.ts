@@ -162,9 +162,9 @@ export class ShareGroupRig {
 
   async #settle<Result>(act: (host: GroupHost) => Promise<Result>): Promise<Result> {
     await this.rig.time.settle()
-    const { shard } = this.rig.coordinator.route('g')
-    assert.ok(shard !== undefined)
-    const result = act(shard.host)
+    const { coordinatorPartition: offsetsPartition } = this.rig.coordinator.route('g')
+    assert.ok(offsetsPartition !== undefined)
+    const result = act(offsetsPartition.host)
     await this.rig.time.settle()
     return result
   }

@@ -30,7 +30,7 @@ export interface Link {
   lastAtMs: number
 }
 
-export interface WorldOptions {
+export interface LivenessTestClusterOptions {
   readonly seed?: number
   readonly nodes?: number
   readonly intervalMs?: number
@@ -38,15 +38,15 @@ export interface WorldOptions {
   readonly confirmTimeoutMs?: number
 }
 
-export class World {
+export class LivenessTestCluster {
   readonly sim: Simulation
-  readonly options: WorldOptions
+  readonly options: LivenessTestClusterOptions
   readonly nodes: readonly TestNode[]
   readonly #links = new Map<string, Link>()
   /** A counter per pair of nodes, which is incremented on each connect and disconnect. It is odd while they are connected. */
   readonly #connections = new Map<string, number>()
 
-  constructor(options: WorldOptions = {}) {
+  constructor(options: LivenessTestClusterOptions = {}) {
     this.options = options
     this.sim = new Simulation(options.seed ?? 1)
     const ids = Array.from({ length: options.nodes ?? 3 }, (_, i) => asNodeId(i + 1))
@@ -179,13 +179,13 @@ export class TestNode {
   alive = false
   onHigherEpoch: ((group: LogId, epoch: LeaderEpoch) => void) | undefined
   onClaim: ((group: LogId, leader: NodeId, epoch: LeaderEpoch) => void) | undefined
-  readonly #world: World
+  readonly #world: LivenessTestCluster
   readonly #ids: readonly NodeId[]
   #liveness: Liveness | undefined
   #paused = false
   #waiting: (() => void)[] = []
 
-  constructor(world: World, id: NodeId, ids: readonly NodeId[]) {
+  constructor(world: LivenessTestCluster, id: NodeId, ids: readonly NodeId[]) {
     this.#world = world
     this.id = id
     this.#ids = ids
@@ -301,8 +301,8 @@ function pairOf(a: number, b: number): string {
 }
 
 /** Starts a cluster in which all nodes see each other as up, with no events pending. */
-export async function started(options: WorldOptions = {}): Promise<World> {
-  const world = new World(options)
+export async function startLivenessCluster(options: LivenessTestClusterOptions = {}): Promise<LivenessTestCluster> {
+  const world = new LivenessTestCluster(options)
   for (const node of world.nodes) node.start()
   world.connectAll()
   await world.runFor(50)
@@ -317,7 +317,7 @@ export async function started(options: WorldOptions = {}): Promise<World> {
 }
 
 /** Sets the group's epoch on every node, and makes node 1 its leader. */
-export function lead(world: World, at: number, one: LogId = GROUP): void {
+export function lead(world: LivenessTestCluster, at: number, one: LogId = GROUP): void {
   for (const node of world.nodes) node.setEpoch(one, asLeaderEpoch(at))
   world.node(1).liveness.claim(one, asLeaderEpoch(at))
 }

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/protocol/persisted/consumer-protocol.ts'
 import type { Client, Reply } from '../../client/client.ts'
 import { HEARTBEAT_MS, SESSION_MS } from '../../client/group-timers.ts'
-import { EXPELLED, GROUP, type GroupLedger, Member, TOPIC } from './member.ts'
+import { MEMBER_FENCED_ERRORS, GROUP, type GroupLedger, Member, TOPIC } from './member.ts'
 
 export interface ClassicOptions {
   readonly isCooperative: boolean
@@ -138,7 +138,7 @@ export class ClassicMember extends Member {
     if (outcome === 'NONE') return true
     this.settledMs = -1
     if (outcome === 'REBALANCE_IN_PROGRESS') this.#mustJoin = true
-    else if (EXPELLED.has(outcome)) {
+    else if (MEMBER_FENCED_ERRORS.has(outcome)) {
       this.expelled(outcome)
       this.#mustJoin = true
       if (outcome !== 'ILLEGAL_GENERATION') this.memberId = ''

@@ -2,7 +2,7 @@
 
 import { consumerGroupHeartbeat } from '../../../../src/protocol/messages/consumer-group-heartbeat.ts'
 import { HEARTBEAT_MS, SESSION_MS } from '../../client/group-timers.ts'
-import { EXPELLED, GROUP, Member, TOPIC } from './member.ts'
+import { MEMBER_FENCED_ERRORS, GROUP, Member, TOPIC } from './member.ts'
 
 export class ConsumerMember extends Member {
   protected override memberId = this.client.name
@@ -44,7 +44,7 @@ export class ConsumerMember extends Member {
     this.settledMs = -1
     if (outcome !== 'NONE' || response === undefined) {
       this.#reported = undefined
-      if (EXPELLED.has(outcome)) {
+      if (MEMBER_FENCED_ERRORS.has(outcome)) {
         this.expelled(outcome)
         this.epoch = 0
         this.#target = []

@@ -11,7 +11,7 @@ import { ConsumerMember } from './consumer-member.ts'
 import { groupConfigs, SESSION_MS } from '../../client/group-timers.ts'
 import { GROUP, type GroupLedger, type Member, TOPIC } from './member.ts'
 import { checkFetchedOffset, checkTenures } from './ownership.ts'
-import { grow } from '../../client/admin.ts'
+import { addPartitionsLater } from '../../client/admin.ts'
 import { CONSUMER_BUGS } from './bugs.ts'
 
 type Protocol = 'classic' | 'consumer'
@@ -75,7 +75,7 @@ class ConsumerWorkload implements FeatureRun {
     void this.#world.spawn('watcher', (client) => this.#watch(client))
     if (this.#chance.chance(0.5)) {
       this.#grown = this.#world.spawn('operator', async (client) => {
-        await grow(client, TOPIC, FIRST_PARTITIONS + 2)
+        await addPartitionsLater(client, TOPIC, FIRST_PARTITIONS + 2)
         this.#partitions += 2
       })
     }

@@ -13,7 +13,7 @@ export interface GroupLedger {
 }
 
 /** Errors after which a member has lost its partitions. */
-export const EXPELLED: ReadonlySet<Outcome> = new Set([
+export const MEMBER_FENCED_ERRORS: ReadonlySet<Outcome> = new Set([
   'UNKNOWN_MEMBER_ID',
   'ILLEGAL_GENERATION',
   'FENCED_MEMBER_EPOCH',
@@ -69,7 +69,7 @@ export abstract class Member {
       errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     })
     const isExpected = ['NONE', 'STALE_MEMBER_EPOCH', 'REBALANCE_IN_PROGRESS'].includes(outcome)
-    if (!isExpected && !isRetriable && !EXPELLED.has(outcome)) {
+    if (!isExpected && !isRetriable && !MEMBER_FENCED_ERRORS.has(outcome)) {
       throw new Error(`OffsetCommit: unexpected ${outcome}`)
     }
     for (const { partitionIndex, errorCode } of response?.topics[0]?.partitions ?? []) {

@@ -11,7 +11,7 @@ import { GroupConsumer } from '../../../../src/client/consumer/group-consumer.ts
 import { findOffsets } from '../../../../src/client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../../../src/client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '../../../../src/client/share/share-consumer.ts'
-import { findLeftBehind, lateText } from '../../../../src/link/inspect/left-behind.ts'
+import { findUncopiedSourceData, lateWritesMessage } from '../../../../src/link/inspect/left-behind.ts'
 import { verifyLink } from '../../../../src/link/inspect/verify.ts'
 import { alterLinks } from '../../../../src/link/link-state.ts'
 import { PromotionRefused } from '../../../../src/link/link-types.ts'
@@ -24,11 +24,11 @@ import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { PatternType, Permission } from '../../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource } from '../../../../src/security/rights.ts'
-import { BackedUp } from '../../../../src/server/testing/backed-up.ts'
+import { BackedUpCluster } from '../../../../src/server/testing/backed-up.ts'
 import { commitAt, committedAt, dumpLog, LinkedClusters, writeBatch } from '../../../../src/server/testing/linked.ts'
-import { copyOf, restoreOf } from '../../../../src/server/testing/restored.ts'
+import { copyBackupStore, newRestoreRun } from '../../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
-import { initialized, transact, valuesOf } from '../../../../src/server/testing/transaction-script.ts'
+import { initTransactionalProducer, transact, valuesOf } from '../../../../src/server/testing/transaction-script.ts'
 import { replace } from '../../world/replace.ts'
 import './partial-failures.ts'
 
@@ -65,7 +65,9 @@ test('a copied transaction stays open, and retention waits, until the failover',
     { config: { ...EAGER.config, 'log.retention.ms': '1000' } },
   )
   await write(6)
-  await settle(transact(await settle(initialized(from, 'w')), { topic: 'a', values: ['open'], end: 'open' }))
+  await settle(
+    transact(await settle(initTransactionalProducer(from, 'w')), { topic: 'a', values: ['open'], end: 'open' }),
+  )
   await pair.linkFor(2_000)
   pair.source.kill(1)
   await pass(1_200_000)
@@ -78,7 +80,7 @@ test('a copied transaction stays open, and retention waits, until the failover',
 
 test('offsets that the source deleted unread are counted, and their markers are not waited for', async () => {
   const { pair, from, to, settle, write } = await started()
-  const writer = await settle(initialized(from, 'w'))
+  const writer = await settle(initTransactionalProducer(from, 'w'))
   await settle(transact(writer, { topic: 'a', values: ['gone'], end: 'open' }))
   await pair.linkFor(2_000)
   await settle(writer.commit())
@@ -109,7 +111,7 @@ test('a linked topic is compacted, and a lag beyond delete.retention.ms is repor
   await assert.rejects(settle(promote(pair.process())), PromotionRefused)
   await settle(writeBatch(pair.from, A, ['still copied']))
   await pair.linkFor(2_000)
-  const writer = await settle(initialized(pair.from, 'w'))
+  const writer = await settle(initTransactionalProducer(pair.from, 'w'))
   await settle(writer.begin())
   await settle(writer.send({ ...A, key: Buffer.from('k'), value: null }))
   await pair.linkFor(2_000)
@@ -211,10 +213,10 @@ test('a backup of a linked topic is restored as an ordinary topic', async () => 
   await write(2)
   await pair.linkFor(2_000)
   pair.source.simulation.host('program').kill()
-  const backedUp = await BackedUp.of(pair.destination)
+  const backedUp = await BackedUpCluster.of(pair.destination)
   await settle(backedUp.backup().once())
   const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
-  const restore = await restoreOf(cluster, await copyOf(backedUp))
+  const restore = await newRestoreRun(cluster, await copyBackupStore(backedUp))
   await cluster.settle(restore.run(await cluster.settle(restore.plan())), 60_000)
   assert.equal(await cluster.settle(writeBatch(cluster.client(), A, ['new'])), 2)
 })
@@ -308,7 +310,7 @@ test('a topic that was promoted from another source is skipped until it is delet
 for (const kind of ['a', 'an interrupted']) {
   test(`the abort markers of ${kind} failover hide no late write`, async () => {
     const { pair, from, to, settle, write, pass } = await started()
-    const writer = await settle(initialized(from, 'w'))
+    const writer = await settle(initTransactionalProducer(from, 'w'))
     await settle(transact(writer, { topic: 'a', values: ['open'], end: 'open' }))
     await pair.linkFor(2_000)
     if (kind === 'an interrupted') {
@@ -326,18 +328,21 @@ for (const kind of ['a', 'an interrupted']) {
     assert.deepEqual((await settle(failover(pair.process()))).aborted, [{ ...A, transactions: 1 }])
     assert.deepEqual(await differencesOf(pair), [])
     await write(1)
-    assert.deepEqual(await differencesOf(pair), [lateText(1, 2)])
-    const { late } = await settle(findLeftBehind(await scopeOf(pair)))
-    assert.deepEqual(late, [{ ...A, kind: 'written', message: lateText(1, 2) }])
+    assert.deepEqual(await differencesOf(pair), [lateWritesMessage(1, 2)])
+    const { late } = await settle(findUncopiedSourceData(await scopeOf(pair)))
+    assert.deepEqual(late, [{ ...A, kind: 'written', message: lateWritesMessage(1, 2) }])
     await settle(writer.commit())
     await pass(500)
-    assert.deepEqual(await differencesOf(pair), ['the transaction at offset 0 is aborted only here', lateText(1, 3)])
+    assert.deepEqual(await differencesOf(pair), [
+      'the transaction at offset 0 is aborted only here',
+      lateWritesMessage(1, 3),
+    ])
   })
 }
 
 test('verify finds a transaction whose marker the copy lacks', async () => {
   const { pair, from, to, settle } = await started()
-  const writer = await settle(initialized(from, 'w'))
+  const writer = await settle(initTransactionalProducer(from, 'w'))
   await settle(transact(writer, { topic: 'a', values: ['open'], end: 'open' }))
   await pair.linkFor(2_000)
   assert.deepEqual(await differencesOf(pair), [])

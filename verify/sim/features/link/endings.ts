@@ -4,14 +4,14 @@ import { LinkPhase } from '../../../../src/base/topic-link.ts'
 import { createTopic, deleteTopic } from '../../../../src/client/admin/topics.ts'
 import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
 import { describeLinks } from '../../../../src/link/link-state.ts'
-import { type PromoteOptions, type Promotion, PromotionRefused } from '../../../../src/link/link-types.ts'
+import { type PromoteOptions, type PromotionResult, PromotionRefused } from '../../../../src/link/link-types.ts'
 import { failover, promote } from '../../../../src/link/promotion.ts'
 import { commitAt, dumpLog } from '../../../../src/server/testing/linked.ts'
 import { checkFailedOver, checkSharedProducerId, findDifference, isPrefix } from './checks.ts'
 import { nameOf } from '../../client/client.ts'
 import { GROUP, type LinkPlan, PLAIN } from './plan.ts'
 import type { Workload } from './workload.ts'
-import { isExpected, type LinkedPair } from './pair.ts'
+import { isOperationalError, type LinkedPair } from './pair.ts'
 
 type Ending = (
   pair: LinkedPair,
@@ -107,7 +107,7 @@ async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.res
     await promote({ ...options, beforeRelease, quietMs: 0, includesTopic: (name) => name === PLAIN.topic })
     pair.report('copy-differs', nameOf(PLAIN), 'it was promoted although the source has other records')
   } catch (error) {
-    if (!isExpected(error)) throw error
+    if (!isOperationalError(error)) throw error
     if (error instanceof PromotionRefused) pair.world.count('promotions refused')
   }
   options.host.kill()
@@ -116,9 +116,9 @@ async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.res
 /** Repeats the command as an operator would. In the first runs, the command or a node dies at one of the first `steps` requests. */
 async function runUntilDone(
   pair: LinkedPair,
-  command: (options: PromoteOptions) => Promise<Promotion>,
+  command: (options: PromoteOptions) => Promise<PromotionResult>,
   steps: number,
-): Promise<Promotion> {
+): Promise<PromotionResult> {
   const { chance } = pair
   for (let strikes = chance.between(0, 4); ; strikes--) {
     const killed = Promise.withResolvers<string>()
@@ -128,7 +128,7 @@ async function runUntilDone(
       killed.resolve('killed')
     })
     const outcome = await Promise.race([command(options), killed.promise]).catch((error: unknown) => {
-      if (!isExpected(error)) throw error
+      if (!isOperationalError(error)) throw error
       return error instanceof PromotionRefused ? JSON.stringify(error.obstacles) : String(error)
     })
     options.host.kill()

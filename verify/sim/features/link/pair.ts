@@ -29,7 +29,7 @@ const CONFIG = {
 }
 
 /** Whether the error is an operational one, meant for the operator. Any other error is a bug. */
-export const isExpected = (error: unknown): boolean =>
+export const isOperationalError = (error: unknown): boolean =>
   [KafkaError, RequestError, ClientError, LinkError].some((type) => error instanceof type)
 
 export class LinkedPair {

@@ -7,8 +7,8 @@ import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../../src/client/transactions/transaction-error.ts'
 import type { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
 import { commitAt, writeBatch } from '../../../../src/server/testing/linked.ts'
-import { initialized, transact } from '../../../../src/server/testing/transaction-script.ts'
-import { isExpected, type LinkedPair } from './pair.ts'
+import { initTransactionalProducer, transact } from '../../../../src/server/testing/transaction-script.ts'
+import { isOperationalError, type LinkedPair } from './pair.ts'
 import { ADDED_TOPIC, COMPACTED, GROUP, PLAIN, TRIMMED } from './plan.ts'
 
 /** A producer of each cluster has this id. */
@@ -58,7 +58,7 @@ export class Workload {
     if (this.#isStopped) return
     this.#isStopped = true
     await Promise.all(this.#loops)
-    for (const id of WRITERS) await initialized(this.#pair.from, id)
+    for (const id of WRITERS) await initTransactionalProducer(this.#pair.from, id)
   }
 
   async write(place: TopicPartition, count = this.#pair.chance.between(1, 4)): Promise<void> {
@@ -72,7 +72,7 @@ export class Workload {
     const { from, chance } = this.#pair
     let producer: TransactionalProducer | undefined
     this.#repeat(900, async () => {
-      const current = producer ?? (await initialized(from, id))
+      const current = producer ?? (await initTransactionalProducer(from, id))
       producer = undefined
       const { topic } = chance.pick([PLAIN, TRIMMED])
       const end = chance.pick(['commit', 'abort', 'open', 'open'] as const)
@@ -96,7 +96,8 @@ export class Workload {
         if (waitMs > 0) continue
         waitMs = pauseMs()
         await operation().catch((error: unknown) => {
-          if (!isExpected(error) && !(error instanceof ProduceError || error instanceof TransactionError)) throw error
+          if (!isOperationalError(error) && !(error instanceof ProduceError || error instanceof TransactionError))
+            throw error
         })
       }
     }

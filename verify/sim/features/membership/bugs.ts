@@ -14,7 +14,7 @@ import { VoterChange } from '../../../../src/raft/voter-change.ts'
 import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import { MultiRaft } from '../../../../src/replication/multiraft.ts'
-import { RemoteStarts } from '../../../../src/replication/catch-up/remote-starts.ts'
+import { TieredStartVerifier } from '../../../../src/replication/catch-up/remote-starts.ts'
 import { Admission } from '../../../../src/server/members/admission.ts'
 import { LocalStore } from '../../../../src/storage/local-store.ts'
 import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
@@ -205,7 +205,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     plant: () =>
       together(
         replace(RaftLog.prototype, 'remoteEnd', (self, original) => original() && self.highWatermark),
-        replace(RemoteStarts.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
+        replace(TieredStartVerifier.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
       ),
   },
 ]

@@ -5,14 +5,14 @@ import { comparePositions } from '../../../../src/base/position.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../../../../src/controller/metadata/metadata-image.ts'
 import { membershipOf, nodeIdsOf } from '../../../../src/controller/reassignment/membership.ts'
 import type { ObservedGroup } from '../../../../src/replication/observer.ts'
-import { at } from '../../invariants/raft.ts'
+import { formatPosition } from '../../invariants/raft.ts'
 import type { World } from '../../world/world.ts'
-import { isSame, type Sets, sorted, textOfSets } from './voter-history.ts'
+import { isSame, type VoterSets, sorted, textOfSets } from './voter-history.ts'
 
 type Replicas = readonly { readonly node: number; readonly group: ObservedGroup }[]
 
 /** Describes what has not converged yet, or returns undefined if everything has. */
-export function unsettled(world: World): string | undefined {
+export function findUnconverged(world: World): string | undefined {
   const image = world.invariants.image!
   const { nodes } = world.cluster
   const down = nodes.find(({ isUp }) => !isUp)
@@ -33,8 +33,8 @@ export function unsettled(world: World): string | undefined {
 }
 
 /** Returns each group's voters as the metadata records them. The metadata group is omitted while its founders are the voters. */
-function recordedVoters(image: MetadataImage): Map<LogId, Sets> {
-  const recorded = new Map<LogId, Sets>()
+function recordedVoters(image: MetadataImage): Map<LogId, VoterSets> {
+  const recorded = new Map<LogId, VoterSets>()
   for (const { id, partitions } of image.topics.values()) {
     for (const partition of partitions) {
       const voters = nodeIdsOf(membershipOf(partition).voters)
@@ -46,7 +46,7 @@ function recordedVoters(image: MetadataImage): Map<LogId, Sets> {
   return recorded
 }
 
-function unsettledGroup(replicas: Replicas, holders: Sets, voters: Sets | undefined): string | undefined {
+function unsettledGroup(replicas: Replicas, holders: VoterSets, voters: VoterSets | undefined): string | undefined {
   const open = sorted([replicas.map(({ node }) => node)])
   if (!isSame(open, holders)) return `it is open on ${textOfSets(open)}, not on ${textOfSets(holders)}`
   const leader = replicas.find(({ group }) => group.raft.established)?.group.raft
@@ -59,7 +59,7 @@ function unsettledGroup(replicas: Replicas, holders: Sets, voters: Sets | undefi
     const { suspect, commit } = group.raft
     if (suspect) return `node ${node} is suspect`
     if (comparePositions(commit, leader.end) !== 0) {
-      return `node ${node} has the commit ${at(commit)}, and the leader ends at ${at(leader.end)}`
+      return `node ${node} has the commit ${formatPosition(commit)}, and the leader ends at ${formatPosition(leader.end)}`
     }
   }
   return undefined

@@ -4,7 +4,7 @@
 import type { LogId } from '../../../../src/base/brand.ts'
 import { groupOf } from '../../../../src/controller/reassignment/groups.ts'
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
-import { at } from '../../invariants/raft.ts'
+import { formatPosition } from '../../invariants/raft.ts'
 import { replace } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 import type { QuorumWatch } from './quorum-watch.ts'
@@ -28,7 +28,7 @@ export function watchDeletions(world: World, watch: QuorumWatch): (() => void)[]
     world.count('deleted replicas')
     world.reach('replica deleted', node)
     if (isProven) return
-    const text = `its log ends at ${at(end)}, and the controller has recorded epoch ${recorded}`
+    const text = `its log ends at ${formatPosition(end)}, and the controller has recorded epoch ${recorded}`
     world.report({ name: 'deleted-too-early', where: `${id} on node ${node}`, text })
   }
   return [

@@ -6,12 +6,12 @@ import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { watchDeletions } from './deletions.ts'
 import { watchKeptTombstones } from './kept-tombstones.ts'
-import { killedAt, PROBE } from './new-replica-dies.ts'
+import { killedAtCounterName, PROBE } from './new-replica-dies.ts'
 import { Operator } from './operator.ts'
-import { MOVE_STEPS, planMembership, type Scenario, scenarioOf, wantedFor } from './plan.ts'
+import { MOVE_STEPS, planMembership, type Scenario, scenarioOf, planOverridesFor } from './plan.ts'
 import { QuorumWatch } from './quorum-watch.ts'
-import { SCENARIO_PLAYS } from './scenarios.ts'
-import { checkMembers, unsettled } from './convergence.ts'
+import { SCENARIO_RUNNERS } from './scenarios.ts'
+import { checkMembers, findUnconverged } from './convergence.ts'
 import { MEMBERSHIP_BUGS } from './bugs.ts'
 import type { Problem } from '../../world/problems.ts'
 
@@ -43,7 +43,7 @@ export const membership: Feature = {
     'cancelled removals',
     'failed mounts',
   ],
-  wants: wantedFor,
+  wants: planOverridesFor,
   plan: planMembership,
   create(world) {
     const watch = new QuorumWatch(world)
@@ -62,7 +62,7 @@ const COUNTERS_OF_ALL_SCENARIOS = [
   'log resets below a held commit',
   'balanced clusters',
   'reassignments tried below the level',
-  ...MOVE_STEPS.map(killedAt),
+  ...MOVE_STEPS.map(killedAtCounterName),
 ]
 
 function watchLogStarts(watch: QuorumWatch): () => void {
@@ -100,7 +100,7 @@ class MembershipWorkload implements FeatureRun {
 
   disturb(): void {
     const operator = this.#operator
-    this.#played = operator.awaitLevel().then(() => SCENARIO_PLAYS[this.#scenario](operator, this.#watch))
+    this.#played = operator.awaitLevel().then(() => SCENARIO_RUNNERS[this.#scenario](operator, this.#watch))
   }
 
   /** Clients cost most of a seed's CPU time, so they do not wait for a long scenario to end. */
@@ -114,8 +114,8 @@ class MembershipWorkload implements FeatureRun {
     if (!(await world.stage(this.#played, this.#operatorIsStuck, CHANGES_MS_MAX))) return
     const settle = (): Promise<boolean> =>
       world.stage(
-        world.until(() => unsettled(world) === undefined),
-        () => this.#stuck(unsettled(world) ?? 'it settled too late'),
+        world.until(() => findUnconverged(world) === undefined),
+        () => this.#stuck(findUnconverged(world) ?? 'it settled too late'),
       )
     if (!(await settle()) || this.#scenario !== 'grow') return
     if (await world.stage(this.#operator.failFounderMount(), this.#operatorIsStuck)) await settle()

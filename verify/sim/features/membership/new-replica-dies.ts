@@ -2,18 +2,18 @@
 
 import { asLogId } from '../../../../src/base/brand.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
-import type { Client, Place } from '../../client/client.ts'
+import type { Client, SimTopicPartition } from '../../client/client.ts'
 import { builderOf, produceBody } from '../../client/producer.ts'
 import type { Operator } from './operator.ts'
 import { MOVE_STEPS } from './plan.ts'
 import type { QuorumWatch } from './quorum-watch.ts'
 
-export const PROBE: Place = { topic: 'probe', partition: 0 }
+export const PROBE: SimTopicPartition = { topic: 'probe', partition: 0 }
 const PAUSE_MS_MAX = 5_000
 /** Longer than it takes the others to notice the death, so that a late stall shows too. */
 const DEAD_MS_MIN = 2_000
 
-export const killedAt = (step: string): string => `new replicas killed at "${step}"`
+export const killedAtCounterName = (step: string): string => `new replicas killed at "${step}"`
 
 export async function killNewReplica(operator: Operator, watch: QuorumWatch): Promise<void> {
   const { world, chance } = operator
@@ -40,7 +40,7 @@ export async function killNewReplica(operator: Operator, watch: QuorumWatch): Pr
   if (chance.chance(0.5)) node.kill()
   else node.powerCut()
   progress.diedMs = world.nowMs
-  world.count(killedAt(step))
+  world.count(killedAtCounterName(step))
 
   await world.until(() => isOver() || world.nowMs - progress.writtenMs > PAUSE_MS_MAX)
   if (!isOver()) {

@@ -16,7 +16,7 @@ import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { errorName } from '../../../../src/protocol/error-codes.ts'
 import { shuffled } from '../../faults/cluster-faults.ts'
 import type { SimNode } from '../../cluster/node.ts'
-import { nameOf, type Place } from '../../client/client.ts'
+import { nameOf, type SimTopicPartition } from '../../client/client.ts'
 import type { World } from '../../world/world.ts'
 
 const RESPONSE_MS_MAX = 500
@@ -165,7 +165,7 @@ export class Operator {
     if (factor !== before.length) world.count('changed replication factors')
   }
 
-  reassign(place: Place, replicas: readonly number[] | null): Promise<boolean> {
+  reassign(place: SimTopicPartition, replicas: readonly number[] | null): Promise<boolean> {
     const what = `reassign ${nameOf(place)} to ${replicas?.join(',') ?? 'its original replicas'}`
     return this.command(what, async (controller) => {
       const [result] = await controller.alterReassignments([{ ...place, replicas }])
@@ -173,13 +173,13 @@ export class Operator {
     })
   }
 
-  places(): Place[] {
+  places(): SimTopicPartition[] {
     return [...this.image.topics.values()].flatMap(({ name, partitions }) =>
       partitions.map(({ index }) => ({ topic: name, partition: index })),
     )
   }
 
-  targetOf({ topic, partition }: Place): number[] {
+  targetOf({ topic, partition }: SimTopicPartition): number[] {
     return nodeIdsOf(targetOf(membershipOf(this.image.topics.get(topic)!.partitions[partition]!)))
   }
 

@@ -3,7 +3,7 @@
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { planRelease, upgradeTimeOf } from '../../cluster/aimed-plan.ts'
 import type { BuildCount } from '../../cluster/builds.ts'
-import { hasFeatures, type Plan, type Wanted, withConfigs } from '../../cluster/plan.ts'
+import { hasFeatures, type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
 import { isDamage } from '../../faults/injector.ts'
 import type { SeedSpec } from '../../world/feature.ts'
 
@@ -63,7 +63,7 @@ export interface MembershipConditions {
 export const scenarioOf = ({ seed, needs }: SeedSpec): Scenario => needs.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
 
 /** The faults are drawn for a cluster even if it begins as a single node. */
-export const wantedFor = (spec: SeedSpec): Wanted => ({
+export const planOverridesFor = (spec: SeedSpec): PlanOverrides => ({
   nodes: Math.max(3, MACHINES[scenarioOf(spec)].nodes),
   builds: 'one',
 })

@@ -5,7 +5,7 @@ import { comparePositions, type Position } from '../../../../src/base/position.t
 import type { VoterSet } from '../../../../src/base/voter-set.ts'
 import type { ObservedGroup } from '../../../../src/replication/observer.ts'
 import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
-import { at, type Message, NOTHING, type ReplicaWatch } from '../../invariants/raft.ts'
+import { formatPosition, type Message, EMPTY_LOG_POSITION, type ReplicaWatch } from '../../invariants/raft.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
 import type { MoveStep } from './plan.ts'
@@ -52,7 +52,7 @@ export class QuorumWatch implements ReplicaWatch {
 
   /** Returns the log end of the node's latest replica of the group. */
   endOf(id: LogId, node: number): Position {
-    return this.#groups.get(id)?.replicas.get(node)?.end ?? NOTHING
+    return this.#groups.get(id)?.replicas.get(node)?.end ?? EMPTY_LOG_POSITION
   }
 
   /** Called when the leader of `epoch` confirms a DeleteRecords. A majority of each voter set must have it, or the records could return. */
@@ -91,7 +91,7 @@ export class QuorumWatch implements ReplicaWatch {
     const replica = facts?.replicas.get(node)
     if (facts === undefined || replica?.group !== group) return
     if (message.kind === 'ack') {
-      const before = replica.acks.get(message.term)?.durable ?? NOTHING
+      const before = replica.acks.get(message.term)?.durable ?? EMPTY_LOG_POSITION
       const isNews = !message.suspect && isBefore(before, message.durable)
       replica.acks.set(message.term, { durable: isNews ? message.durable : before, round: message.round })
       replica.logStart = Math.max(replica.logStart, message.logStart)
@@ -124,7 +124,7 @@ export class QuorumWatch implements ReplicaWatch {
     if (before?.group === group) return before
     const { end, commit, voters } = group.raft
     const replica: ReplicaFacts = {
-      held: NOTHING,
+      held: EMPTY_LOG_POSITION,
       logStart: 0,
       acks: new Map(),
       votes: new Map(),
@@ -172,7 +172,7 @@ export class QuorumWatch implements ReplicaWatch {
     if (isSame(before, sets)) return undefined
     if (before.length === 1) {
       if (sets.length === 1 || !isSame(before, sets.slice(0, 1))) return 'no joint epoch leads there'
-      return isBefore(commit, parent) ? `${at(parent)} is not committed` : undefined
+      return isBefore(commit, parent) ? `${formatPosition(parent)} is not committed` : undefined
     }
     if (!isSame(before.slice(1), sets)) return 'only the incoming set may follow a joint epoch'
     for (const epoch of history.lineage(parent.epoch)) {
@@ -186,7 +186,7 @@ export class QuorumWatch implements ReplicaWatch {
     const { end, voters } = replica.group.raft
     const [own, wanted] = [sorted(voters.sets), history.setsOf(end.epoch)]
     if (isSame(own, wanted)) return
-    const text = `ends at ${at(end)} with the voters ${textOfSets(own)}, not ${textOfSets(wanted)}`
+    const text = `ends at ${formatPosition(end)} with the voters ${textOfSets(own)}, not ${textOfSets(wanted)}`
     this.#fail('wrong-voters', replica, text)
   }
 
@@ -199,7 +199,7 @@ export class QuorumWatch implements ReplicaWatch {
     }
     const commit = this.#world.invariants.commitOf(history.id)
     if (isBefore(commit, end)) {
-      this.#fail('learner-ahead', replica, `holds ${at(end)}, and ${at(commit)} is committed`)
+      this.#fail('learner-ahead', replica, `holds ${formatPosition(end)}, and ${formatPosition(commit)} is committed`)
     } else if (!isBefore(end, commit)) {
       this.#reach('learner caught up', replica)
     }
@@ -211,9 +211,9 @@ export class QuorumWatch implements ReplicaWatch {
     if (commit.epoch !== term) return
     const sets = history.setsOf(term)
     const durableOn = (id: number): Position =>
-      id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? NOTHING)
+      id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? EMPTY_LOG_POSITION)
     if (this.#isRecorded(history) && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
-      this.#fail('no-quorum', leader, `commits ${at(commit)} without a quorum of ${textOfSets(sets)}`)
+      this.#fail('no-quorum', leader, `commits ${formatPosition(commit)} without a quorum of ${textOfSets(sets)}`)
     }
     if (isSame(history.setsOf(leader.commit.epoch), sets) || !history.hasChanged) return
     if (sets.length === 1) this.#world.count('voter changes')
@@ -224,13 +224,17 @@ export class QuorumWatch implements ReplicaWatch {
   #checkFloor({ history }: GroupFacts, replica: ReplicaFacts): void {
     const { raft, stored } = replica.group
     if (raft.suspect) {
-      replica.held = NOTHING
+      replica.held = EMPTY_LOG_POSITION
       return
     }
     const { held } = replica
-    if (isBefore(raft.end, held) && isBefore(raft.floor ?? NOTHING, held)) {
-      const floor = raft.floor === undefined ? 'no floor' : `the floor ${at(raft.floor)}`
-      this.#fail('floor-lost', replica, `held ${at(held)}, and ends at ${at(raft.end)} with ${floor}`)
+    if (isBefore(raft.end, held) && isBefore(raft.floor ?? EMPTY_LOG_POSITION, held)) {
+      const floor = raft.floor === undefined ? 'no floor' : `the floor ${formatPosition(raft.floor)}`
+      this.#fail(
+        'floor-lost',
+        replica,
+        `held ${formatPosition(held)}, and ends at ${formatPosition(raft.end)} with ${floor}`,
+      )
     }
     if (isBefore(raft.end, held) && !isBefore(replica.end, held)) {
       this.#world.count('log resets below a held commit')
@@ -246,7 +250,7 @@ export class QuorumWatch implements ReplicaWatch {
     if (!isMember(sets, replica.node)) {
       this.#fail('learner-campaigned', replica, `campaigns under the voters ${textOfSets(sets)}`)
     } else if (isBefore(end, replica.held)) {
-      this.#fail('floor-lost', replica, `held ${at(replica.held)}, and campaigns at ${at(end)}`)
+      this.#fail('floor-lost', replica, `held ${formatPosition(replica.held)}, and campaigns at ${formatPosition(end)}`)
     }
   }
 

@@ -9,17 +9,18 @@ import type { QuorumWatch } from './quorum-watch.ts'
 /** The minimum replication factor while damage or a permanent node loss is possible. Fewer replicas could lose data or stall forever. */
 const SAFE_FACTOR = 3
 
-export const SCENARIO_PLAYS: Readonly<Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>> =
-  {
-    reassign: (operator) => keepMoving(operator, 1, 150),
-    grow: (operator) => Promise.all([grow(operator), keepMoving(operator, 1)]),
-    replace: (operator) => Promise.all([replace(operator), keepMoving(operator, 1, 800, 3)]),
-    'remove-dead': (operator) => Promise.all([removeDead(operator), keepMoving(operator, SAFE_FACTOR, 800, 3)]),
-    away,
-    damage: (operator) => Promise.all([joinLater(operator), keepMoving(operator, SAFE_FACTOR, 200)]),
-    balance,
-    'new-replica-dies': killNewReplica,
-  }
+export const SCENARIO_RUNNERS: Readonly<
+  Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>
+> = {
+  reassign: (operator) => keepMoving(operator, 1, 150),
+  grow: (operator) => Promise.all([grow(operator), keepMoving(operator, 1)]),
+  replace: (operator) => Promise.all([replace(operator), keepMoving(operator, 1, 800, 3)]),
+  'remove-dead': (operator) => Promise.all([removeDead(operator), keepMoving(operator, SAFE_FACTOR, 800, 3)]),
+  away,
+  damage: (operator) => Promise.all([joinLater(operator), keepMoving(operator, SAFE_FACTOR, 200)]),
+  balance,
+  'new-replica-dies': killNewReplica,
+}
 
 async function keepMoving(operator: Operator, factorMin: number, pauseMs = 400, factorMax = 4) {
   const { world, chance } = operator

@@ -5,36 +5,36 @@ import type { LogId } from '../../../../src/base/brand.ts'
 import type { Position } from '../../../../src/base/position.ts'
 
 /** One sorted set of node ids, or the outgoing and the incoming set of a joint epoch. */
-export type Sets = readonly (readonly number[])[]
+export type VoterSets = readonly (readonly number[])[]
 
 export interface EpochFacts {
-  readonly sets: Sets
+  readonly sets: VoterSets
   /** The end of the leader's log just before this epoch began. */
   readonly parent: Position
   readonly start: Position
 }
 
-export const textOfSets = (sets: Sets): string => sets.map((set) => set.join(',')).join(' -> ')
-export const sorted = (sets: Sets): Sets => sets.map((set) => set.toSorted((a, b) => a - b))
-export const isSame = (a: Sets, b: Sets): boolean => textOfSets(a) === textOfSets(b)
-export const isMember = (sets: Sets, node: number): boolean => sets.some((set) => set.includes(node))
-export const hasQuorum = (sets: Sets, counts: (node: number) => boolean): boolean =>
+export const textOfSets = (sets: VoterSets): string => sets.map((set) => set.join(',')).join(' -> ')
+export const sorted = (sets: VoterSets): VoterSets => sets.map((set) => set.toSorted((a, b) => a - b))
+export const isSame = (a: VoterSets, b: VoterSets): boolean => textOfSets(a) === textOfSets(b)
+export const isMember = (sets: VoterSets, node: number): boolean => sets.some((set) => set.includes(node))
+export const hasQuorum = (sets: VoterSets, counts: (node: number) => boolean): boolean =>
   sets.every((set) => 2 * set.filter(counts).length > set.length)
 
 export class VoterHistory {
   readonly id: LogId
-  readonly initial: Sets
+  readonly initial: VoterSets
   readonly epochs = new Map<number, EpochFacts>()
   /** Whether any epoch had other voters than the initial ones. */
   hasChanged = false
 
-  constructor(id: LogId, initial: Sets) {
+  constructor(id: LogId, initial: VoterSets) {
     this.id = id
     this.initial = initial
   }
 
   /** Returns the epoch's voter sets. The empty log, and unrecorded epochs that the released build began, have the initial voters. */
-  setsOf(epoch: number): Sets {
+  setsOf(epoch: number): VoterSets {
     return this.epochs.get(epoch)?.sets ?? this.initial
   }
 

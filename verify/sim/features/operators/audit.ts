@@ -2,10 +2,10 @@
 
 import { KafkaError, throwIfError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
-import { FetchSession, placeKey } from '../../../../src/client/consumer/fetch-session.ts'
+import { FetchSession, fetchPositionKey } from '../../../../src/client/consumer/fetch-session.ts'
 import { findOffsets } from '../../../../src/client/partition-offsets.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
-import { batchesIn, nextOffsetAt } from '../../../../src/records/batch-header.ts'
+import { batchPositionsIn, nextOffsetAt } from '../../../../src/records/batch-header.ts'
 import { recordsOf } from '../../../../src/records/read.ts'
 import { describeMissing } from './ledger.ts'
 import type { Site, SiteTopic } from './site.ts'
@@ -93,10 +93,10 @@ async function readPartition(client: Cluster, topic: string, partition: number):
     if (empty === EMPTY_FETCHES_MAX) throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, doing)
     const place = { topicId, partition, offset, lastEpoch: -1, leaderEpoch: -1 }
     const session = new FetchSession(client, { node, lane: 'main' })
-    const answer = await session.fetch(new Map([[placeKey(place), place]]), LIMITS)
+    const answer = await session.fetch(new Map([[fetchPositionKey(place), place]]), LIMITS)
     const { bytes = new Uint8Array(0), errorCode = 0 } = answer.partitions[0] ?? {}
     throwIfError(errorCode, doing)
-    for (const at of batchesIn(bytes)) {
+    for (const at of batchPositionsIn(bytes)) {
       for (const record of recordsOf(bytes, at)) {
         values.set(record.offset, decoder.decode(record.value ?? undefined))
       }

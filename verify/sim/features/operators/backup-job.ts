@@ -2,14 +2,14 @@
 // stays restorable.
 
 import { BackupRun } from '../../../../src/backup/backup-run.ts'
-import { factsOfBases } from '../../../../src/backup/bases.ts'
+import { describeBackupBases } from '../../../../src/backup/bases.ts'
 import { OpenBackup } from '../../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
 import { Metrics } from '../../../../src/base/metrics/registry.ts'
-import { placeKey } from '../../../../src/client/consumer/fetch-session.ts'
+import { fetchPositionKey } from '../../../../src/client/consumer/fetch-session.ts'
 import type { OutgoingHttp } from '../../../../src/env/outgoing-http.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { metadataSourceOf, valuesIn } from '../../../../src/server/testing/backed-up.ts'
+import { metadataSourceOf, valuesInBackup } from '../../../../src/server/testing/backed-up.ts'
 import { describeMissing } from './ledger.ts'
 import type { Site } from './site.ts'
 import { type Command, describeOutcome, type Deployment } from './deployment.ts'
@@ -134,20 +134,20 @@ export class BackupJob {
     const backup = await OpenBackup.open(store, { backup: BACKUP_NAME })
     if (backup === undefined) return 'there is no complete backup'
     this.#clusterId ??= backup.clusterId
-    const copies = (await factsOfBases(store)).filter(
+    const copies = (await describeBackupBases(store)).filter(
       ({ clusterId, upToMs }) => clusterId === this.#clusterId && upToMs !== null,
     ).length
     this.#copiesMax = Math.max(this.#copiesMax, copies)
     const wanted = Math.min(this.#copiesMax, this.#deployment.plan.keep ?? Infinity)
     if (copies < wanted) return `${copies} complete copies are left, and ${wanted} were to be kept`
     if (backup.clusterId !== this.#clusterId) return 'a restore would take the copy of another cluster'
-    const [{ topics }, values] = [await backup.metadata(), await valuesIn(store, backup)]
+    const [{ topics }, values] = [await backup.metadata(), await valuesInBackup(store, backup)]
     const times = { upToMs: Math.max(this.#reportedMs, backup.upToMs), atMs: backup.atMs }
     for (const { name, partitions, ledger } of this.#primary.topics.values()) {
       const topicId = topics.get(name)?.id
       if (topicId === undefined) return `topic ${name} is not in the backup`
       for (let partition = 0; partition < partitions; partition++) {
-        const found = values.get(placeKey({ topicId, partition })) ?? new Map<number, string>()
+        const found = values.get(fetchPositionKey({ topicId, partition })) ?? new Map<number, string>()
         const missing = ledger.missing(partition, found, times)
         if (missing.length > 0) return `${name}-${partition}: ${describeMissing(missing)}`
       }

@@ -1,6 +1,6 @@
 // Planted bugs of the operator feature. Version 0.2.0 had each of them. Where the product has several safeguards, all are removed.
 
-import { BaseRun } from '../../../../src/backup/base-run.ts'
+import { BackupBaseRun } from '../../../../src/backup/base-run.ts'
 import { Pruner } from '../../../../src/backup/pruner.ts'
 import { producerIdFloor, RETIRED_PRODUCER_IDS_FROM } from '../../../../src/base/producer-id-leap.ts'
 import { COMMANDS } from '../../../../src/controller/command-table.ts'
@@ -46,7 +46,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     plant: () =>
       all(
         // No cluster owns a backup of that name.
-        replace(BaseRun, 'open', (_self, original, [options, folder]) =>
+        replace(BackupBaseRun, 'open', (_self, original, [options, folder]) =>
           original({ ...options, name: 'unused' }, folder),
         ),
         replace(Pruner.prototype, 'reasonToHold', () => Promise.resolve(undefined)),
@@ -104,7 +104,7 @@ function keepRestoredProducerIds(): Undo {
   return replace(Partition.prototype, 'restore', (self, original, args) => {
     const logs = Object.getPrototypeOf(self.log) as Partition['log']
     const undo = replace(logs, 'append', (_log, append, [batches, ...more]) => {
-      for (const at of header.batchesIn(batches)) {
+      for (const at of header.batchPositionsIn(batches)) {
         const producerId = header.producerIdAt(batches, at) - RETIRED_PRODUCER_IDS_FROM
         if (producerId < 0) continue
         const producerEpoch = header.producerEpochAt(batches, at)

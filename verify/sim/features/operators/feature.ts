@@ -12,7 +12,7 @@ import { OPERATOR_BUGS } from './bugs.ts'
 import { Deployment } from './deployment.ts'
 import { forMainCluster, planOperators, TIMELINE_MS } from './plan.ts'
 import { LiveProducer } from './producer.ts'
-import { type Cast, SCENARIO_RUNS } from './scenarios.ts'
+import { type ScenarioActors, SCENARIO_RUNS } from './scenarios.ts'
 import { takeStep } from './steps.ts'
 
 /** A backup or a restore may have to start again several times. */
@@ -32,7 +32,7 @@ export const operators: Feature = {
     const steps = world.keep(plan.steps)
     const deployment = new Deployment(world, plan)
     const primary = deployment.addPrimary()
-    const cast: Cast = { deployment, primary, job: new BackupJob(deployment, primary), producers: [] }
+    const cast: ScenarioActors = { deployment, primary, job: new BackupJob(deployment, primary), producers: [] }
     const stage = (what: string, work: Promise<unknown>) => world.stage(work, what, STAGE_MS_MAX)
     const rangeAs200 = plan.rangesWith200 ? 1 : 0
     let jobDone: Promise<unknown>

@@ -1,7 +1,7 @@
 // The model that the operator feature checks against: what was acknowledged in one topic of one cluster, and what trims and retention
 // were allowed to delete by a given time. It knows nothing of segments, buckets or backups. All times are wall-clock times.
 
-export interface Acknowledged {
+export interface AcknowledgedRecord {
   /** Begins with a unique token and a line break. */
   readonly value: string
   readonly timestampMs: number
@@ -22,7 +22,7 @@ interface RetentionPeriod extends Retention {
 }
 
 interface PartitionHistory {
-  readonly acknowledged: Acknowledged[]
+  readonly acknowledged: AcknowledgedRecord[]
   /** Every record that was sent, whatever its outcome. */
   readonly sent: { readonly atMs: number; readonly bytes: number }[]
   readonly trims: { readonly atMs: number; readonly offset: number }[]
@@ -41,7 +41,7 @@ export class TopicLedger {
     this.#partitions = Array.from({ length: partitions }, () => ({ acknowledged: [], sent: [], trims: [] }))
   }
 
-  acknowledgedIn(partition: number): readonly Acknowledged[] {
+  acknowledgedIn(partition: number): readonly AcknowledgedRecord[] {
     return this.#partitions[partition]!.acknowledged
   }
 
@@ -49,7 +49,7 @@ export class TopicLedger {
     this.#partitions[partition]!.sent.push({ atMs, bytes: bytes + OVERHEAD_BYTES })
   }
 
-  acknowledged(partition: number, record: Acknowledged): void {
+  acknowledged(partition: number, record: AcknowledgedRecord): void {
     this.#partitions[partition]!.acknowledged.push(record)
   }
 
@@ -93,7 +93,7 @@ export class TopicLedger {
     partition: number,
     values: ReadonlyMap<number, string>,
     { upToMs, atMs }: { readonly upToMs: number; readonly atMs: number },
-  ): Acknowledged[] {
+  ): AcknowledgedRecord[] {
     const history = this.#partitions[partition]!
     const everyValue = new Set(values.values())
     return history.acknowledged.filter((record) => {
@@ -105,7 +105,7 @@ export class TopicLedger {
     })
   }
 
-  #mayBeDeleted(history: PartitionHistory, record: Acknowledged, atMs: number): boolean {
+  #mayBeDeleted(history: PartitionHistory, record: AcknowledgedRecord, atMs: number): boolean {
     const isTrimmed = history.trims.some((trim) => trim.atMs <= atMs && record.offset < trim.offset)
     if (isTrimmed) return true
     return this.#periods.some(({ ms, bytes, fromMs, untilMs }) => {
@@ -118,7 +118,7 @@ export class TopicLedger {
 }
 
 /** An upper bound of the bytes that follow the record in its log at that time. */
-function bytesAfter(history: PartitionHistory, record: Acknowledged, atMs: number): number {
+function bytesAfter(history: PartitionHistory, record: AcknowledgedRecord, atMs: number): number {
   let bytes = 0
   for (const sent of history.sent) if (sent.atMs <= atMs) bytes += sent.bytes
   for (const { offset, value, atMs: acknowledgedMs } of history.acknowledged) {
@@ -128,7 +128,7 @@ function bytesAfter(history: PartitionHistory, record: Acknowledged, atMs: numbe
   return bytes
 }
 
-export function describeMissing(missing: readonly Acknowledged[]): string {
+export function describeMissing(missing: readonly AcknowledgedRecord[]): string {
   const [first] = missing
   const token = first?.value.split('\n')[0]
   return `${missing.length} acknowledged records are missing or changed; the first is ${token} at offset ${first?.offset}`

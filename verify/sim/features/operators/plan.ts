@@ -3,7 +3,7 @@
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { planTiering, TIER_PACE, tieredConfigs, type TieringPlan } from '../../cluster/bucket.ts'
-import { planClosing, planStorage, type Plan } from '../../cluster/plan.ts'
+import { planSegmentSealing, planStorage, type Plan } from '../../cluster/plan.ts'
 
 export const SCENARIOS = [
   /** The primary cluster runs to the end. */
@@ -116,7 +116,7 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {},
     producers: ['producer-1', 'producer-2'],
     steps: planSteps(chance.split('steps'), conditions.step),
     keep: chance.chance(0.25) ? undefined : chance.pick([1, 1, 2]),
-    storage: { ...planStorage(chance.split('storage')), ...planClosing(chance.split('closing')) },
+    storage: { ...planStorage(chance.split('storage')), ...planSegmentSealing(chance.split('closing')) },
     // A large cache would hide from the audit that objects are gone.
     tiering: { ...tiering, cacheBytes: chance.pick([0, 0, 16_384]), bounds: { ...tiering.bounds, pace: TIER_PACE } },
     uploadPartBytes: chance.pick([3_000, 1_000_000]),

@@ -8,25 +8,25 @@ import { restore } from './restore.ts'
 import type { Site } from './site.ts'
 import type { Deployment } from './deployment.ts'
 
-export interface Cast {
+export interface ScenarioActors {
   readonly deployment: Deployment
   readonly primary: Site
   readonly job: BackupJob
   readonly producers: LiveProducer[]
 }
 
-export const SCENARIO_RUNS: Readonly<Record<Scenario, (cast: Cast) => Promise<void>>> = {
+export const SCENARIO_RUNS: Readonly<Record<Scenario, (cast: ScenarioActors) => Promise<void>>> = {
   steady: untilBackedUp,
   rebuild,
   migrate,
 }
 
-async function untilBackedUp({ deployment, job }: Cast): Promise<void> {
+async function untilBackedUp({ deployment, job }: ScenarioActors): Promise<void> {
   await deployment.world.sleep(SCENARIO_AT_MS)
   await deployment.until(() => job.reportedMs >= 0)
 }
 
-async function rebuild(cast: Cast): Promise<void> {
+async function rebuild(cast: ScenarioActors): Promise<void> {
   const { deployment, primary, job, producers } = cast
   const chance = deployment.world.simulation.chance.split('rebuild')
   await untilBackedUp(cast)
@@ -45,7 +45,7 @@ async function rebuild(cast: Cast): Promise<void> {
   await restore(deployment, { source: primary, target, topics: undefined, reportedMs: job.reportedMs })
 }
 
-async function migrate(cast: Cast): Promise<void> {
+async function migrate(cast: ScenarioActors): Promise<void> {
   const { deployment, primary, job } = cast
   const chance = deployment.world.simulation.chance.split('migrate')
   const target = addTarget(deployment, 'second', 'second')
@@ -62,7 +62,7 @@ function addTarget(deployment: Deployment, name: string, hostPrefix: string): Si
 }
 
 /** Gives the cluster its own topic, and a producer that obtains its producer id there before the restore. */
-async function putToUse({ deployment, producers }: Cast, site: Site): Promise<void> {
+async function putToUse({ deployment, producers }: ScenarioActors, site: Site): Promise<void> {
   const topic = planTopic(deployment.world.simulation.chance.split('events'), 'events')
   await addTopic(deployment, site, { ...topic, partitions: 1 })
   producers.push(new LiveProducer(deployment, 'early-producer', site))

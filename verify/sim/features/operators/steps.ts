@@ -1,15 +1,15 @@
 // Carries out the planned steps of a seed: operator actions and faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { STORE_FAULT_SETTINGS, sufferFor } from '../../faults/store-faults.ts'
+import { STORE_FAULT_SETTINGS, injectStoreFaults } from '../../faults/store-faults.ts'
 import { runClone, setRetention, setTiering, type Target, trim } from './actions.ts'
 import { FAULT_MS_MAX, type Step } from './plan.ts'
-import type { Cast } from './scenarios.ts'
+import type { ScenarioActors } from './scenarios.ts'
 
 const ACTION_RUNS = { trim, 'set-retention': setRetention, 'set-tiering': setTiering, clone: runClone }
 
 /** Runs the step to its end. Its random choices do not depend on other steps, so that those can be omitted. */
-export async function takeStep(cast: Cast, step: Step): Promise<void> {
+export async function takeStep(cast: ScenarioActors, step: Step): Promise<void> {
   const { deployment, job } = cast
   const { simulation, store } = deployment.world
   const { name, index, atMs } = step
@@ -41,11 +41,11 @@ export async function takeStep(cast: Cast, step: Step): Promise<void> {
     case 'ignoredRange':
     case 'bare404': {
       const faults = { [name]: chance.pick([0.2, 0.6, 1]) }
-      return sufferFor(simulation, store, faults, chance.between(500, FAULT_MS_MAX))
+      return injectStoreFaults(simulation, store, faults, chance.between(500, FAULT_MS_MAX))
     }
     default: {
       const durationMs = chance.between(200, 3_000)
-      sufferFor(simulation, store, STORE_FAULT_SETTINGS[name](chance), durationMs)
+      injectStoreFaults(simulation, store, STORE_FAULT_SETTINGS[name](chance), durationMs)
       await deployment.world.sleep(durationMs)
       // Most unanswered requests fail now. The others wait for their timeout.
       if (chance.chance(0.8)) simulation.network.heal()
@@ -53,7 +53,7 @@ export async function takeStep(cast: Cast, step: Step): Promise<void> {
   }
 }
 
-function crash({ deployment }: Cast, name: 'kill-node' | 'cut-node' | 'cut-cluster', chance: Prng): void {
+function crash({ deployment }: ScenarioActors, name: 'kill-node' | 'cut-node' | 'cut-cluster', chance: Prng): void {
   if (deployment.liveSites.length === 0) return
   const site = chance.pick(deployment.liveSites)
   const { ids } = site.cluster

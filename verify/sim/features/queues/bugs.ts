@@ -6,7 +6,7 @@ import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowl
 import { DeadLetterTopics } from '../../../../src/share/dead-letters/dead-letter-topics.ts'
 import { DeliveryWindow } from '../../../../src/share/delivery/delivery-window.ts'
 import { StateWriter } from '../../../../src/share/delivery/state-writer.ts'
-import { StableRecords } from '../../../../src/partition/transactions/stable-records.ts'
+import { ReadCommittedView } from '../../../../src/partition/transactions/stable-records.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replace } from '../../world/replace.ts'
 
@@ -61,7 +61,7 @@ export const QUEUE_BUGS: readonly Bug[] = [
   {
     name: 'aborted-jobs-delivered',
     what: 'a share group with read_committed delivers the records of aborted transactions',
-    plant: () => replace(StableRecords.prototype, 'abortedIn', () => []),
+    plant: () => replace(ReadCommittedView.prototype, 'abortedIn', () => []),
   },
   {
     name: 'backoff-ignored',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkQueue, type Delivery, type Job, type QueueSettings, type Verdict } from './deliveries.ts'
+import { checkQueue, type Delivery, type QueuedRecord, type QueueSettings, type Verdict } from './deliveries.ts'
 
 function delivery(count: number, sentMs: number, verdict: Verdict): Delivery {
   const acknowledgement = { verdict, sentMs: sentMs + 2, confirmedMs: sentMs + 3 }
@@ -10,7 +10,7 @@ function delivery(count: number, sentMs: number, verdict: Verdict): Delivery {
 
 function findings(
   deliveries: Delivery[],
-  given: Partial<QueueSettings> & { isDead?: boolean; fate?: Job['fate']; lost?: number } = {},
+  given: Partial<QueueSettings> & { isDead?: boolean; fate?: QueuedRecord['fate']; lost?: number } = {},
 ): string[] {
   const { isDead = false, fate = 'commit', lost = 0 } = given
   const settings = {

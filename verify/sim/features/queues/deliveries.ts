@@ -4,7 +4,7 @@ import type { Problem, ProblemName } from '../../world/problems.ts'
 
 export type Verdict = 'accept' | 'release' | 'reject'
 
-export interface Job {
+export interface QueuedRecord {
   readonly token: string
   readonly key: string
   readonly partition: number
@@ -46,7 +46,7 @@ export interface QueueSettings {
 
 export interface QueueHistory {
   readonly settings: QueueSettings
-  readonly jobs: Job[]
+  readonly jobs: QueuedRecord[]
   readonly deliveries: Delivery[]
   /** Per partition, the number of unanswered ShareFetch requests, each of which may have used up a delivery attempt. */
   readonly lostFetches: number[]
@@ -77,7 +77,7 @@ type Finding = readonly [name: ProblemName, text: string]
 
 function* checkDeliveries(
   { isReadCommitted, deliveryLimit, backoffMs }: QueueSettings,
-  job: Job,
+  job: QueuedRecord,
   deliveries: readonly Delivery[],
 ): Iterable<Finding> {
   for (const delivery of deliveries) {
@@ -100,7 +100,7 @@ function* checkDeliveries(
   }
 }
 
-function* checkEnd(history: QueueHistory, job: Job, deliveries: readonly Delivery[]): Iterable<Finding> {
+function* checkEnd(history: QueueHistory, job: QueuedRecord, deliveries: readonly Delivery[]): Iterable<Finding> {
   const { settings, deadLetters, lostFetches, trimmedBelow, jobs } = history
   const sent = (verdict: Verdict): Acknowledgement[] =>
     deliveries.flatMap(({ acknowledgement: one }) => (one?.verdict === verdict && !one.isRefused ? [one] : []))

@@ -11,10 +11,10 @@ import { builderOf, produceBody, TransactionalProducer } from '../../client/prod
 import { offsetOf } from '../../client/fetch.ts'
 import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
-import { checkQueue, type Job, type QueueHistory } from './deliveries.ts'
+import { checkQueue, type QueuedRecord, type QueueHistory } from './deliveries.ts'
 import { LOCK_MS, QUEUE, type QueueView, SHARE_GROUP, ShareMember } from './share-member.ts'
 import { StaleLeader, withStaleLeader } from './stale-leader.ts'
-import { GROUP_RESOURCE, grow, setConfigs, TOPIC_RESOURCE } from '../../client/admin.ts'
+import { GROUP_RESOURCE, addPartitionsLater, setConfigs, TOPIC_RESOURCE } from '../../client/admin.ts'
 import { groupConfigs } from '../../client/group-timers.ts'
 import { QUEUE_BUGS } from './bugs.ts'
 
@@ -118,7 +118,7 @@ class QueueWorkload implements FeatureRun, QueueView {
       await client.sleep(client.chance.pick([0, 0, 1_500]))
       for (let slot = 0; slot < MEMBERS; slot++) this.#fill(slot)
       if (this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
-      await grow(client, QUEUE, PARTITIONS_MAX)
+      await addPartitionsLater(client, QUEUE, PARTITIONS_MAX)
       this.#partitions = PARTITIONS_MAX
     }
     const trims = !this.history.settings.isCompacted && this.#chance.chance(0.4)
@@ -177,9 +177,9 @@ class QueueWorkload implements FeatureRun, QueueView {
   }
 
   /** The end of a token tells the members what to do with the record. */
-  #makeJobs({ chance }: Client, partition: number, fate: Job['fate']): Job[] {
+  #makeJobs({ chance }: Client, partition: number, fate: QueuedRecord['fate']): QueuedRecord[] {
     const { jobs } = this.history
-    const made = Array.from({ length: chance.between(1, 4) }, (_, i): Job => {
+    const made = Array.from({ length: chance.between(1, 4) }, (_, i): QueuedRecord => {
       const kind = chance.chance(0.15) ? chance.pick(['poison', 'invalid']) : 'good'
       const token = `job-${jobs.length + i}-${kind}`
       return { token, key: chance.chance(0.5) ? token : `k${chance.below(3)}`, partition, fate }

@@ -3,7 +3,7 @@
 // missing.
 
 import type { SimNode } from '../../cluster/node.ts'
-import { isSettled } from './checks/convergence.ts'
+import { hasConverged } from './checks/convergence.ts'
 import type { Workload } from './workload.ts'
 
 /** The simulated time within which all nodes must have recovered. */
@@ -38,5 +38,5 @@ async function acceptLosses(workload: Workload, asked: SimNode): Promise<void> {
     if (newDisks.length + partitions.length > 0) {
       await asked.losses?.acceptLoss({ newDisks, partitions })
     }
-  } while (!isSettled(workload))
+  } while (!hasConverged(workload))
 }

@@ -7,17 +7,17 @@ import { tieredConfigs } from '../../cluster/bucket.ts'
 import { requireLatestLevel } from '../../faults/upgrades.ts'
 import type { Feature } from '../../world/feature.ts'
 import { REPLICATION_BUGS } from './bugs/all.ts'
-import { compareBytes, requireSettled } from './checks/convergence.ts'
+import { compareReplicaBytes, requireConverged } from './checks/convergence.ts'
 import { endClients, readEverything, requireProgress } from './checks/final-read.ts'
-import { existenceOf, runAdmin, write } from './clients/admin.ts'
-import { runKeeper } from './clients/compacted-topic.ts'
+import { existenceRegisterOf, runAdmin, recordRegisterWrite } from './clients/admin.ts'
+import { runCompactedTopicWriter } from './clients/compacted-topic.ts'
 import { runMember, runReader } from './clients/consumers.ts'
 import { runSessionWatcher } from './clients/fetch-session.ts'
 import { runResender } from './clients/late-retries.ts'
-import { runStayer } from './clients/pinned-client.ts'
+import { runPinnedClient } from './clients/pinned-client.ts'
 import { runProducer } from './clients/producers.ts'
-import { runChurner } from './clients/recreated-topics.ts'
-import { runAger } from './clients/tiered-topics.ts'
+import { runTopicRecreator } from './clients/recreated-topics.ts'
+import { runTieredTopicWriter } from './clients/tiered-topics.ts'
 import { loseTwoDisks } from './disk-loss.ts'
 import { type Client, pause, TOPIC, Workload } from './workload.ts'
 
@@ -38,7 +38,7 @@ export const replication: Feature = {
       // The clients end here, because the checks of other features wait for the cluster to settle.
       recover: () => requireProgress(workload).then(() => endClients(workload)),
       async check() {
-        if (world.plan.nodes > 1) await requireSettled(workload)
+        if (world.plan.nodes > 1) await requireConverged(workload)
         if (world.plan.builds !== undefined) await requireLatestLevel(world)
       },
       audit: () => audit(workload).finally(() => judgeHistory(workload)),
@@ -57,7 +57,8 @@ async function createMainTopic(client: Client): Promise<void> {
     topicId = (await createTopic(cluster, { name: TOPIC, partitions, replicationFactor, configs })).topicId
     workload.served.topic(TOPIC, topicId)
   }
-  while ((await write(client, existenceOf(TOPIC), 'there', call)) !== 'ok') await pause(client, 50)
+  while ((await recordRegisterWrite(client, existenceRegisterOf(TOPIC), 'there', call)) !== 'ok')
+    await pause(client, 50)
   const common = { kind: 'write', retried: false, outcome: 'ok' } as const
   workload.recorder.note(name, { ...common, register: `partitions of ${TOPIC}`, value: String(partitions) })
   workload.recorder.note(name, { ...common, register: `id of ${TOPIC}`, value: topicId })
@@ -72,13 +73,13 @@ function spawnClients(workload: Workload): void {
   for (let i = 1; i <= plan.readers; i++) workload.spawn(`reader-${i}`, runReader)
   for (let i = 1; i <= plan.members; i++) workload.spawn(`member-${i}`, runMember)
   workload.spawn('admin', runAdmin)
-  workload.spawn('churner', runChurner)
+  workload.spawn('churner', runTopicRecreator)
   workload.spawn('resender', runResender)
-  workload.spawn('keeper', runKeeper)
+  workload.spawn('keeper', runCompactedTopicWriter)
   workload.spawn('session-watcher', runSessionWatcher)
-  if (workload.tiering !== undefined) workload.spawn('ager', runAger)
+  if (workload.tiering !== undefined) workload.spawn('ager', runTieredTopicWriter)
   for (let id = 1; plan.nodes > 1 && id <= plan.nodes; id++) {
-    workload.spawn(`stayer-${id}`, (client) => runStayer(client, id))
+    workload.spawn(`stayer-${id}`, (client) => runPinnedClient(client, id))
   }
 }
 
@@ -92,8 +93,8 @@ async function audit(workload: Workload): Promise<void> {
   }
   await readEverything(workload)
   if (plan.nodes === 1) return
-  await requireSettled(workload)
-  await compareBytes(workload)
+  await requireConverged(workload)
+  await compareReplicaBytes(workload)
 }
 
 function judgeHistory({ world, recorder }: Workload): void {

@@ -9,11 +9,11 @@ import { KafkaError, RequestError } from '../../../../src/client/client-error.ts
 import { FIRST_RELEASE } from '../../../../harness/released/releases.ts'
 import { sleepFor } from '../../../../src/env/retry.ts'
 import type { TieringPlan } from '../../cluster/bucket.ts'
-import type { Written } from './clients/compacted-topic.ts'
+import type { LastKeyWrite } from './clients/compacted-topic.ts'
 import { ContentMaker } from './clients/record-content.ts'
 import { textOf } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
-import { Served } from './checks/committed-reads.ts'
+import { CommittedReadsChecker } from './checks/committed-reads.ts'
 import { watchWire } from './checks/response-order.ts'
 
 /** The topic that exists for the whole run. Other topics are created and deleted. */
@@ -29,7 +29,7 @@ const LEISURE_MS_MAX = 1_000
 export class Workload {
   readonly world: World
   readonly recorder: Recorder
-  readonly served: Served
+  readonly served: CommittedReadsChecker
   readonly content: ContentMaker
   /** The number of partitions that `TOPIC` is known to have. */
   partitions = 0
@@ -38,14 +38,14 @@ export class Workload {
    * `reading`: there are no more writes, and readers must reach the end. `over`: all clients stop.
    */
   phase: 'working' | 'healed' | 'draining' | 'reading' | 'over' = 'working'
-  /** The position of each reader or group in each partition of `TOPIC` during the `reading` phase, keyed by `placeOf`. */
+  /** The position of each reader or group in each partition of `TOPIC` during the `reading` phase, keyed by `parseConsumePosition`. */
   readonly places = new Map<string, number>()
   /** The number of operations that each client role has completed since the phase began. */
   readonly progress = new Map<string, number>()
   /** True once all replicas have converged, so that no node can return stale data. */
   settled = false
   /** The value that the compacted topic must hold for each key. */
-  readonly kept = new Map<string, Written>()
+  readonly kept = new Map<string, LastKeyWrite>()
   /** The keys whose deletion failed or got no response, and so may have taken effect. */
   readonly mayBeDeleted = new Set<string>()
   /** The compacted topic's log id, once the topic exists. */
@@ -58,7 +58,7 @@ export class Workload {
 
   constructor(world: World) {
     this.world = world
-    this.served = new Served(world.invariants, (problem) => world.report(problem))
+    this.served = new CommittedReadsChecker(world.invariants, (problem) => world.report(problem))
     this.recorder = new Recorder(
       () => world.nowMs,
       (body) => this.served.watch(body),
@@ -135,7 +135,7 @@ export interface Client {
   readonly chance: Prng
 }
 
-export const placeOf = (reader: string, partition: number): string => `${reader} in ${partition}`
+export const readerPartitionKey = (reader: string, partition: number): string => `${reader} in ${partition}`
 
 export function pause({ workload, env }: Client, ms: number): Promise<void> {
   // Cap the pause, so that no client sleeps far into the phase in which it must make progress.

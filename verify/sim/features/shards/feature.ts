@@ -7,7 +7,7 @@ import { Cluster } from '../../../../src/client/cluster.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import { StopOrder } from '../../../../src/peers/stop-order.ts'
 import type { Simulation } from '../../../../src/env/sim/simulation.ts'
-import { FOUNDERS, kafkaOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
+import { FOUNDERS, kafkaAddressOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
 import type { Feature } from '../../world/feature.ts'
 import { replace } from '../../world/replace.ts'
 
@@ -45,7 +45,7 @@ class Scenario {
   constructor(simulation: Simulation) {
     this.#simulation = simulation
     this.#machines = FOUNDERS.map((id) => new SimMachine(this.#simulation, id))
-    this.#client = new Cluster(this.#simulation.host('client').boot(), { bootstrap: FOUNDERS.map(kafkaOf) })
+    this.#client = new Cluster(this.#simulation.host('client').boot(), { bootstrap: FOUNDERS.map(kafkaAddressOf) })
   }
 
   async run(): Promise<void> {

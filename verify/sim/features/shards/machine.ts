@@ -17,7 +17,7 @@ export const FOUNDERS = [1, 2, 3]
 export const STOP_WAIT_MS = 120_000
 
 const hosted = <T extends Pick<Address, 'port'>>(at: T): T & Address => ({ ...at, host: `shard-${at.port % 100}` })
-export const kafkaOf = (machine: number): Address => hosted({ port: 9000 + 10 * machine })
+export const kafkaAddressOf = (machine: number): Address => hosted({ port: 9000 + 10 * machine })
 const raftOf = (machine: number): Address => hosted({ port: 9100 + 10 * machine })
 
 function onOwnHost(options: NodeOptions): NodeOptions {
@@ -54,7 +54,7 @@ export class SimMachine {
     const peers = FOUNDERS.map((nodeId) => ({ nodeId, ...raftOf(nodeId) }))
     const options = {
       ...optionsOf(...sets),
-      listeners: [{ name: 'PLAINTEXT', ...kafkaOf(this.id) }],
+      listeners: [{ name: 'PLAINTEXT', ...kafkaAddressOf(this.id) }],
       cluster: {
         raft: raftOf(this.id),
         peers,

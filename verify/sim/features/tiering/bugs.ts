@@ -1,7 +1,7 @@
 // Planted bugs in tiered storage. Each risks losing records through a mismatch between the metadata, the bucket and the local disks.
 
 import { asOffset } from '../../../../src/base/brand.ts'
-import type { SeenTierChange } from '../../../../src/controller/change-tiers.ts'
+import type { GuardedTierChange } from '../../../../src/controller/change-tiers.ts'
 import { COMMANDS } from '../../../../src/controller/command-table.ts'
 import type { ObjectBody } from '../../../../src/objects/object-store.ts'
 import { S3Store } from '../../../../src/objects/s3-store.ts'
@@ -48,7 +48,7 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true, faults: ['depose-leader', 'kill-leader'] },
     plant: () => {
-      const asked = new Map<string, SeenTierChange>()
+      const asked = new Map<string, GuardedTierChange>()
       return replace(COMMANDS.changeTiers, 'run', async (_, original, [host, [changes]]) => {
         const results = await original(host, [changes])
         for (const change of changes) {

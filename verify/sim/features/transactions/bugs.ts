@@ -1,14 +1,14 @@
 // Planted bugs of transactions: one for each anomaly that the checker reports, and those that Jepsen found in other brokers.
 
 import { asOffset, type Offset } from '../../../../src/base/brand.ts'
-import { OffsetOperations } from '../../../../src/groups/offset-operations.ts'
+import { GroupOffsetStore } from '../../../../src/groups/offset-operations.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
 import { ProducerTracker } from '../../../../src/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '../../../../src/partition/producers/sequence-validator.ts'
 import { TransactionCleaner } from '../../../../src/partition/transactions/cleaner.ts'
 import { TransactionLedger } from '../../../../src/partition/transactions/ledger.ts'
 import { PartitionTransactions } from '../../../../src/partition/transactions/participant.ts'
-import { StableRecords } from '../../../../src/partition/transactions/stable-records.ts'
+import { ReadCommittedView } from '../../../../src/partition/transactions/stable-records.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { NO_PRODUCER_ID } from '../../../../src/records/batch-header.ts'
 import type { AbortedRange } from '../../../../src/replicated-log/remote-log.ts'
@@ -26,7 +26,7 @@ const OF_READS: readonly Bug[] = [
     name: 'aborted-list-short',
     what: 'a fetch lists only the aborted transactions that begin within it',
     plant: () =>
-      replace(StableRecords.prototype, 'abortedIn', async (_self, original, [from, to]) =>
+      replace(ReadCommittedView.prototype, 'abortedIn', async (_self, original, [from, to]) =>
         (await original(from, to)).filter(({ firstOffset }) => firstOffset >= from),
       ),
   },
@@ -56,8 +56,8 @@ const OF_READS: readonly Bug[] = [
     name: 'lso-stale',
     what: 'the last stable offset is sometimes one that was cached earlier',
     plant: (chance) => {
-      const cached = new WeakMap<StableRecords, Offset | undefined>()
-      return replaceGetter(StableRecords.prototype, 'lastStableOffset', (self, original) => {
+      const cached = new WeakMap<ReadCommittedView, Offset | undefined>()
+      return replaceGetter(ReadCommittedView.prototype, 'lastStableOffset', (self, original) => {
         if (chance.chance(0.05)) cached.set(self, original())
         return (chance.chance(0.1) ? cached.get(self) : undefined) ?? original()
       })
@@ -209,12 +209,12 @@ const OF_WRITES: readonly Bug[] = [
     name: 'pending-offsets-visible',
     what: "a transaction's offsets count before its marker",
     plant: () =>
-      replace(OffsetOperations.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
+      replace(GroupOffsetStore.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
   },
   {
     name: 'unstable-offset-served',
     what: 'OffsetFetch with require_stable does not wait for a pending offset',
-    plant: () => replace(OffsetOperations.prototype, 'isUnstable', () => false),
+    plant: () => replace(GroupOffsetStore.prototype, 'isUnstable', () => false),
   },
   {
     name: 'live-transaction-orphaned',

@@ -2,7 +2,7 @@
 // their markers, so only what read_committed promises is required: atomicity, no aborted or early reads, and no cycle of reads.
 
 import type { Problem, ProblemName } from '../../world/problems.ts'
-import { type LoggedRecord, withFates } from '../../client/log-copy.ts'
+import { type LoggedRecord, withTransactionOutcomes } from '../../client/log-copy.ts'
 import type { History, Read, Transaction } from './history.ts'
 
 type Fail = (name: ProblemName, where: string, text: string) => void
@@ -23,7 +23,7 @@ interface Facts {
 export function checkTransactions(history: History): Problem[] {
   const problems: Problem[] = []
   const fail: Fail = (name, where, text) => void problems.push({ name, where, text })
-  const records = new Map([...history.logs].map(([name, log]) => [name, withFates(log.batches)]))
+  const records = new Map([...history.logs].map(([name, log]) => [name, withTransactionOutcomes(log.batches)]))
   const logged = new Map<string, LoggedRecord>()
   for (const [partition, all] of records) {
     for (const record of all) {

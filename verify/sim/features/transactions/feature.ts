@@ -2,7 +2,7 @@
 // tiered. `check.ts` judges what they saw.
 
 import { tieredConfigs } from '../../cluster/bucket.ts'
-import { type Client, nameOf, type Place } from '../../client/client.ts'
+import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
 import { type Batch, type Entry, offsetOf } from '../../client/fetch.ts'
 import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
@@ -137,7 +137,7 @@ class TransactionWorkload implements FeatureRun {
     this.#history.tables.set(nameOf(TABLE), await this.#readToEnd(client, TABLE, 0))
   }
 
-  async #readToEnd(client: Client, place: Place, start: number): Promise<Entry[]> {
+  async #readToEnd(client: Client, place: SimTopicPartition, start: number): Promise<Entry[]> {
     const end = await offsetOf(client, place, 'end')
     const entries: Entry[] = []
     for (let from = start; from < end;) {

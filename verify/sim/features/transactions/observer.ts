@@ -1,16 +1,16 @@
 // The topics of the transaction workload, and the reads that go into its history.
 
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
-import { type Client, nameOf, type Place } from '../../client/client.ts'
+import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
 import { type Fetched, fetchOnce, offsetOf } from '../../client/fetch.ts'
 import type { History, OffsetRead } from './history.ts'
 
 /** The input partitions. Each is consumed by one transactional id and written to by all, so that reads could form a cycle. */
-export const INPUTS: readonly Place[] = [0, 1].map((partition) => ({ topic: 'events', partition }))
+export const INPUTS: readonly SimTopicPartition[] = [0, 1].map((partition) => ({ topic: 'events', partition }))
 /** The output partition, which has one record for each input record. */
-export const OUTPUT: Place = { topic: 'output', partition: 0 }
+export const OUTPUT: SimTopicPartition = { topic: 'output', partition: 0 }
 /** A partition of a compacted topic. */
-export const TABLE: Place = { topic: 'table', partition: 0 }
+export const TABLE: SimTopicPartition = { topic: 'table', partition: 0 }
 export const GROUP = 'processors'
 const CHASES_MAX = 10
 
@@ -18,7 +18,7 @@ const CHASES_MAX = 10
 export async function readCommitted(
   client: Client,
   history: History,
-  place: Place,
+  place: SimTopicPartition,
   { from, maxWaitMs = 0 }: { readonly from: number; readonly maxWaitMs?: number },
 ): Promise<Fetched | 'trimmed' | undefined> {
   const maxBytes = client.misbehaves(0.4) ? client.chance.pick([1, 1_500]) : 1 << 20
@@ -38,7 +38,7 @@ export async function readCommitted(
   return fetched
 }
 
-export async function readStableOffset(client: Client, history: History, place: Place): Promise<number> {
+export async function readStableOffset(client: Client, history: History, place: SimTopicPartition): Promise<number> {
   const sentMs = client.world.nowMs
   const offset = await offsetOf(client, place, 'stable')
   history.stableOffsets.push({ partition: nameOf(place), offset, sentMs, atMs: client.world.nowMs })
@@ -46,7 +46,11 @@ export async function readStableOffset(client: Client, history: History, place: 
 }
 
 /** Retries until the group's offset is known; with `requireStable`, until no transaction has one pending. */
-export async function readOffset(client: Client, place: Place, requireStable: boolean): Promise<OffsetRead> {
+export async function readOffset(
+  client: Client,
+  place: SimTopicPartition,
+  requireStable: boolean,
+): Promise<OffsetRead> {
   const sentMs = client.world.nowMs
   const topics = [{ name: place.topic, partitionIndexes: [place.partition] }]
   const response = await client.insist(offsetFetch, {
@@ -60,7 +64,12 @@ export async function readOffset(client: Client, place: Place, requireStable: bo
 }
 
 /** Reads the output's high watermark as soon as the offset of a just-committed transaction is visible. */
-export async function chaseOffset(client: Client, history: History, place: Place, transaction: string): Promise<void> {
+export async function chaseOffset(
+  client: Client,
+  history: History,
+  place: SimTopicPartition,
+  transaction: string,
+): Promise<void> {
   for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
     const read = await readOffset(client, place, false)
     if (read.transaction === transaction) {

@@ -1,14 +1,14 @@
 // A read-process-write application with one transactional id. Its instances crash, pause beyond the transaction timeout, and are replaced
 // while they still run, which makes them zombies.
 
-import { type Client, nameOf, type Place } from '../../client/client.ts'
+import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
 import { TransactionalProducer } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
 import type { History, PlacedWrite, Transaction } from './history.ts'
 import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observer.ts'
 
 export interface ProcessorOptions {
-  readonly input: Place
+  readonly input: SimTopicPartition
   /** Each instance uses one of these transaction versions. */
   readonly versions: readonly (1 | 2)[]
   readonly timeoutMs: number
@@ -152,7 +152,7 @@ class Instance {
 
   async #send(
     txn: Transaction,
-    place: Place,
+    place: SimTopicPartition,
     records: readonly Pick<PlacedWrite, 'key' | 'source'>[],
   ): Promise<boolean> {
     if (records.length === 0) return true

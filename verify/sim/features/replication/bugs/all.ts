@@ -5,7 +5,7 @@ import { BATCHING_BUGS } from './batching.ts'
 import { CONSENSUS_BUGS } from './consensus.ts'
 import { DAMAGE_BUGS } from './damage.ts'
 import { DISK_BUGS } from './disk.ts'
-import { NAME_BUGS } from './dns.ts'
+import { DNS_BUGS } from './dns.ts'
 import { FETCH_BUGS } from './fetch.ts'
 import { IDENTITY_BUGS } from './identity.ts'
 import { INSTALL_BUGS } from './installs.ts'
@@ -27,6 +27,6 @@ export const REPLICATION_BUGS: readonly Bug[] = [
   ...SEQUENCE_BUGS,
   ...FETCH_BUGS,
   ...STOPPING_BUGS,
-  ...NAME_BUGS,
+  ...DNS_BUGS,
   ...MEMORY_BUGS,
 ]

@@ -7,7 +7,7 @@ import { comparePositions } from '../../../../../src/base/position.ts'
 import { CommittedOffsets } from '../../../../../src/groups/committed-offsets.ts'
 import { RaftGroup } from '../../../../../src/replication/group/group.ts'
 import { FrameReader } from '../../../../../src/peers/transport/frames.ts'
-import { Durability } from '../../../../../src/raft/durability.ts'
+import { DurableStateTracker } from '../../../../../src/raft/durability.ts'
 import { Elections } from '../../../../../src/raft/elections.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { Replica } from '../../../../../src/raft/replica.ts'
@@ -36,7 +36,8 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R2: what was verified is acknowledged before it is durable, and the leader counts itself so',
     nodes: 3,
     needs: { faults: ['cut-all', 'kill-all-then-cut'], syncSlowness: 60 },
-    plant: () => replace(Durability.prototype, 'acknowledgeable', (_self, _original, [, verified]) => verified),
+    plant: () =>
+      replace(DurableStateTracker.prototype, 'acknowledgeable', (_self, _original, [, verified]) => verified),
   },
   {
     name: 'vote-not-kept',
@@ -44,7 +45,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['kill-in-election', 'cascade', 'kill-all'] },
     plant: () => {
-      const told = replace(Durability.prototype, 'hasVoted', (self, _original, [term]) => self.hasTerm(term))
+      const told = replace(DurableStateTracker.prototype, 'hasVoted', (self, _original, [term]) => self.hasTerm(term))
       const kept = replace(Log.prototype, 'saveHardState', (_self, original, [state]) =>
         original({ ...state, votedFor: undefined }),
       )

@@ -1,7 +1,7 @@
 // Planted bugs in replicas that reset their logs, after journal damage or after tombstones were compacted away.
 
 import { asOffset } from '../../../../../src/base/brand.ts'
-import { Durability } from '../../../../../src/raft/durability.ts'
+import { DurableStateTracker } from '../../../../../src/raft/durability.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { Replica } from '../../../../../src/raft/replica.ts'
 import { replace, replaceGetter } from '../../../world/replace.ts'
@@ -15,7 +15,7 @@ export const DAMAGE_BUGS: readonly Bug[] = [
     needs: { faults: ['kill-leader', 'cascade'], damages: ['journal-damage'] },
     plant: () => {
       const whole = replaceGetter(Replica.prototype, 'suspect', () => false)
-      const said = replace(Durability.prototype, 'acknowledgement', (_self, original, args) => {
+      const said = replace(DurableStateTracker.prototype, 'acknowledgement', (_self, original, args) => {
         const acknowledged = original(...args)
         return acknowledged === undefined ? undefined : { ...acknowledged, suspect: false }
       })

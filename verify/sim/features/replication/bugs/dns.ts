@@ -3,7 +3,7 @@
 import type { Network } from '../../../../../src/env/network.ts'
 import type { Bug } from '../../../world/bug.ts'
 
-export const NAME_BUGS: readonly Bug[] = [
+export const DNS_BUGS: readonly Bug[] = [
   {
     name: 'first-address-kept',
     what: 'a node looks up the name of another one once, and goes on with that address for ever',

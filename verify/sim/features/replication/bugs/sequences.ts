@@ -12,7 +12,7 @@ export const SEQUENCE_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['disk-full', 'disk-full', 'rolling-restart'] },
     plant: () => {
-      const followed = replace(MissingBatches.prototype, 'before', () => undefined)
+      const followed = replace(MissingBatches.prototype, 'missingBefore', () => undefined)
       const moving = replaceGetter(RaftLog.prototype, 'handsOver', () => false)
       return () => {
         followed()

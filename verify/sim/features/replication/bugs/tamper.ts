@@ -4,27 +4,27 @@ import type { Env } from '../../../../../src/env/env.ts'
 import type { Connection, ConnectionHandlers, Network } from '../../../../../src/env/network.ts'
 import { FrameSplitter } from '../../../../../src/protocol/frames.ts'
 import { decodeRequestHeader } from '../../../../../src/protocol/headers.ts'
-import { join, type Api } from '../../../../../src/protocol/message.ts'
+import { concatChunks, type Api } from '../../../../../src/protocol/message.ts'
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from '../../../../../src/protocol/requests.ts'
 import { NODE_PORT } from '../../../cluster/node.ts'
 
-export interface Asked {
+export interface RequestIdentity {
   readonly key: number
   readonly version: number
   readonly correlationId: number
 }
 
 /** How a planted bug modifies the frames of one connection. Frames exclude their length prefix. */
-export interface Tamper {
+export interface FrameInterceptor {
   /** Returns the frames that the node receives instead. An empty list drops the request. */
-  request?(frame: Uint8Array, asked: Asked): Uint8Array[]
+  request?(frame: Uint8Array, asked: RequestIdentity): Uint8Array[]
   /** Returns the frames that the client receives instead. */
-  response?(frame: Uint8Array, asked: Asked | undefined): Uint8Array[]
+  response?(frame: Uint8Array, asked: RequestIdentity | undefined): Uint8Array[]
 }
 
 const FRAME_BYTES_MAX = 512 * 1024 * 1024
 
-export function tampering(env: Env, make: () => Tamper): Env {
+export function withFrameInterceptor(env: Env, make: () => FrameInterceptor): Env {
   const network: Network = {
     connect: (address, options) => env.network.connect(address, options),
     listen: (address, onConnection, options) =>
@@ -39,10 +39,10 @@ export function tampering(env: Env, make: () => Tamper): Env {
   return { ...env, network }
 }
 
-function tampered(connection: Connection, tamper: Tamper): Connection {
+function tampered(connection: Connection, tamper: FrameInterceptor): Connection {
   const requests = new FrameSplitter({ frameBytesMax: FRAME_BYTES_MAX })
   const responses = new FrameSplitter({ frameBytesMax: FRAME_BYTES_MAX })
-  const asked = new Map<number, Asked>()
+  const asked = new Map<number, RequestIdentity>()
   const send = (frame: Uint8Array): boolean => connection.write([sized(frame)])
   return {
     remote: connection.remote,
@@ -95,7 +95,7 @@ function viewOf(bytes: Uint8Array): DataView {
 export function rewriteRequest<Request, Input, Response, ResponseInput>(
   api: Api<Request, Input, Response, ResponseInput>,
   frame: Uint8Array,
-  asked: Asked,
+  asked: RequestIdentity,
   change: (body: Request) => Input,
 ): Uint8Array[] {
   if (asked.key !== api.key) return [frame]
@@ -110,7 +110,7 @@ export function rewriteRequest<Request, Input, Response, ResponseInput>(
 export function rewriteResponse<Request, Input, Response, ResponseInput>(
   api: Api<Request, Input, Response, ResponseInput>,
   frame: Uint8Array,
-  asked: Asked | undefined,
+  asked: RequestIdentity | undefined,
   change: (body: Response) => ResponseInput,
 ): Uint8Array[] {
   if (asked === undefined || asked.key !== api.key) return [frame]
@@ -119,5 +119,5 @@ export function rewriteResponse<Request, Input, Response, ResponseInput>(
 }
 
 function unsized(chunks: readonly Uint8Array[]): Uint8Array {
-  return join(chunks).subarray(4)
+  return concatChunks(chunks).subarray(4)
 }

@@ -8,15 +8,20 @@ import { initProducerId } from '../../../../../src/protocol/messages/init-produc
 import { listOffsets } from '../../../../../src/protocol/messages/list-offsets.ts'
 import { offsetCommit } from '../../../../../src/protocol/messages/offset-commit.ts'
 import { produce } from '../../../../../src/protocol/messages/produce.ts'
-import { batchesIn, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE } from '../../../../../src/records/batch-header.ts'
+import {
+  batchPositionsIn,
+  NO_PRODUCER_EPOCH,
+  NO_PRODUCER_ID,
+  NO_SEQUENCE,
+} from '../../../../../src/records/batch-header.ts'
 import { setProducer } from '../../../../../src/records/rewrite.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { rewriteRequest, rewriteResponse, tampering, type Tamper } from './tamper.ts'
+import { rewriteRequest, rewriteResponse, withFrameInterceptor, type FrameInterceptor } from './tamper.ts'
 
-type Make = (chance: Prng) => () => Tamper
+type Make = (chance: Prng) => () => FrameInterceptor
 
 function bug(name: string, what: string, make: Make): Bug {
-  return { name, what, wrap: (chance) => (env) => tampering(env, make(chance)) }
+  return { name, what, wrap: (chance) => (env) => withFrameInterceptor(env, make(chance)) }
 }
 
 export const WIRE_BUGS: readonly Bug[] = [
@@ -213,7 +218,7 @@ export const WIRE_BUGS: readonly Bug[] = [
 ]
 
 function forgetProducer(records: Uint8Array): void {
-  for (const at of [...batchesIn(records)]) {
+  for (const at of [...batchPositionsIn(records)]) {
     setProducer(records, at, {
       producerId: NO_PRODUCER_ID,
       producerEpoch: NO_PRODUCER_EPOCH,

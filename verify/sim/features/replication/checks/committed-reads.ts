@@ -2,18 +2,18 @@
 
 import { asLogId } from '../../../../../src/base/brand.ts'
 import type { TopicPartition } from '../../../../../src/client/partition-offsets.ts'
-import { nameOf } from '../../../../../src/chaos/history/history.ts'
-import type { Body } from '../../../../../src/chaos/history/recorder.ts'
-import type { Invariants } from '../../../invariants/raft.ts'
+import { historyPartitionName } from '../../../../../src/chaos/history/history.ts'
+import type { OperationBody } from '../../../../../src/chaos/history/recorder.ts'
+import type { RaftInvariants } from '../../../invariants/raft.ts'
 import type { Problem } from '../../../world/problems.ts'
 
-export class Served {
-  readonly #invariants: Invariants
+export class CommittedReadsChecker {
+  readonly #invariants: RaftInvariants
   readonly #report: (problem: Problem) => void
   /** The ids of the topics that the history names without their id. */
   readonly #topicIds = new Map<string, string>()
 
-  constructor(invariants: Invariants, report: (problem: Problem) => void) {
+  constructor(invariants: RaftInvariants, report: (problem: Problem) => void) {
     this.#invariants = invariants
     this.#report = report
   }
@@ -23,7 +23,7 @@ export class Served {
   }
 
   /** Checks a response at the moment when it arrives. */
-  watch(body: Body): void {
+  watch(body: OperationBody): void {
     switch (body.kind) {
       case 'poll':
       case 'final':
@@ -54,7 +54,7 @@ export class Served {
   #must({ topic, partition }: TopicPartition, end: number, what: string): void {
     const committed = this.committedOf({ topic, partition })
     if (committed === undefined || end <= committed) return
-    const where = nameOf({ topic, partition })
+    const where = historyPartitionName({ topic, partition })
     const text = `what ends at ${end} ${what} while no replica knew more than ${committed} to be committed`
     this.#report({ name: 'uncommitted', where, text })
   }

@@ -5,7 +5,7 @@ import { crc32c } from '../../../../../src/base/crc32c.ts'
 import { comparePositions } from '../../../../../src/base/position.ts'
 import type { ObservedGroup } from '../../../../../src/replication/observer.ts'
 import { StoreError } from '../../../../../src/storage/store.ts'
-import { checkKept, meaningOf } from '../clients/compacted-topic.ts'
+import { checkCompactedReplica, digestOfLiveKeys } from '../clients/compacted-topic.ts'
 import type { Workload } from '../workload.ts'
 
 /** The simulated time within which all replicas must catch up after the last write. */
@@ -20,7 +20,7 @@ interface Replica {
 }
 
 /** Waits until all replicas have converged, or reports those that have not. */
-export async function requireSettled(workload: Workload): Promise<void> {
+export async function requireConverged(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   let nextMs = 0
   let unlike: string[] = []
@@ -40,7 +40,7 @@ export async function requireSettled(workload: Workload): Promise<void> {
 }
 
 /** Whether all replicas have converged. */
-export function isSettled(workload: Workload): boolean {
+export function hasConverged(workload: Workload): boolean {
   for (const _ of restless(workload)) return false
   return true
 }
@@ -73,14 +73,14 @@ function unrest(replicas: readonly Replica[], wiped: ReadonlySet<number>): strin
 }
 
 /** Reads each replica's log below the commit and reports those that differ. */
-export async function compareBytes(workload: Workload): Promise<void> {
+export async function compareReplicaBytes(workload: Workload): Promise<void> {
   const { cluster, invariants } = workload.world
   for (const { id, replicas } of [...invariants.replicas(cluster.isAlive)]) {
     if (replicas.length < 2) continue
     if (id === workload.compactedLog) {
       // Each replica compacts its copy on its own schedule.
       for (const { node, group } of replicas) {
-        const check = healed(workload, () => checkKept(workload, node, group))
+        const check = healed(workload, () => checkCompactedReplica(workload, node, group))
         await workload.world.simulation.settle(check, { withinMs: READ_MS_MAX })
       }
       continue
@@ -88,7 +88,7 @@ export async function compareBytes(workload: Workload): Promise<void> {
     const from = Math.max(...replicas.map(({ group }) => group.stored.localStart))
     const below = Math.min(...replicas.map(({ group }) => group.raft.commit.offset))
     const contentOf = (group: ObservedGroup): Promise<string> =>
-      workload.internalLogs.has(id) ? meaningOf(workload, group) : digest(group, from, below)
+      workload.internalLogs.has(id) ? digestOfLiveKeys(workload, group) : digest(group, from, below)
     const read = Promise.all(replicas.map(({ group }) => healed(workload, () => contentOf(group))))
     const digests = await workload.world.simulation.settle(read, { withinMs: READ_MS_MAX })
     if (new Set(digests).size <= 1) continue

@@ -6,11 +6,11 @@ import { GroupConsumer } from '../../../../../src/client/consumer/group-consumer
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
 import { retrying } from '../../../../../src/client/retrying.ts'
 import { fetchRaw } from '../../../../../src/chaos/clients/reading.ts'
-import type { Final } from '../../../../../src/chaos/history/history.ts'
-import { askCommitted, incarnationOf, list } from '../clients/admin.ts'
+import type { FinalRead } from '../../../../../src/chaos/history/history.ts'
+import { queryCommittedOffsets, incarnationOf, recordTopicList } from '../clients/admin.ts'
 import { COMPACTED } from '../clients/compacted-topic.ts'
 import { DELIVERY_TIMEOUT_MS } from '../clients/producers.ts'
-import { GROUP, pause, placeOf, TOPIC, type Client, type Workload } from '../workload.ts'
+import { GROUP, pause, readerPartitionKey, TOPIC, type Client, type Workload } from '../workload.ts'
 
 /** The simulated time within which each client must make progress after the faults. */
 const PROGRESS_MS_MAX = 15_000
@@ -72,7 +72,7 @@ function* behind(workload: Workload): Iterable<{ readonly reader: string; readon
   for (let partition = 0; partition < workload.partitions; partition++) {
     const end = workload.served.committedOf({ topic: TOPIC, partition }) ?? 0
     for (const reader of all) {
-      const at = workload.places.get(placeOf(reader, partition))
+      const at = workload.places.get(readerPartitionKey(reader, partition))
       if (at !== undefined && at >= end) continue
       const text = `it stands at ${at ?? 'nothing'} of ${TOPIC}-${partition}, which ends at ${end}`
       yield { reader, text }
@@ -100,7 +100,7 @@ export async function readEverything(workload: Workload): Promise<void> {
 async function finalReads(client: Client): Promise<void> {
   const { cluster, workload } = client
   const timeoutMs = READ_MS_MAX
-  await list(client)
+  await recordTopicList(client)
   const topics = await retrying(cluster, { timeoutMs }, () => listTopics(cluster))
   for (const topic of topics) {
     for (const { partition } of topic.partitions) {
@@ -110,14 +110,14 @@ async function finalReads(client: Client): Promise<void> {
     }
   }
   if (workload.world.plan.members > 0) await catchUp(client)
-  if (workload.world.plan.members > 0) await askCommitted(client)
+  if (workload.world.plan.members > 0) await queryCommittedOffsets(client)
 }
 
 async function readPartition(client: Client, topic: string, incarnation: string, partition: number): Promise<void> {
   const { cluster, workload, name } = client
   const limits = { timeoutMs: READ_MS_MAX }
   const begun = workload.recorder.begin(name)
-  const records: Final['records'][number][] = []
+  const records: FinalRead['records'][number][] = []
   const first = await retrying(cluster, limits, async () => {
     const start = await edgeOf(cluster, topic, partition, 'beginning')
     return fetchRaw(cluster, { topic, partition, offset: start }, incarnation)

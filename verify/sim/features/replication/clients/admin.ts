@@ -7,7 +7,7 @@ import { fetchCommitted } from '../../../../../src/client/consumer/group-offsets
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
 import { throwIfError } from '../../../../../src/client/client-error.ts'
 import { initProducerId } from '../../../../../src/protocol/messages/init-producer-id.ts'
-import type { Body } from '../../../../../src/chaos/history/recorder.ts'
+import type { OperationBody } from '../../../../../src/chaos/history/recorder.ts'
 import { fetchRaw } from '../../../../../src/chaos/clients/reading.ts'
 import type { Prng } from '../../../../../src/env/sim/prng.ts'
 import { tieredConfigs } from '../../../cluster/bucket.ts'
@@ -18,9 +18,9 @@ type Action = (client: Client) => Promise<unknown>
 /** The admin client's actions, each with its weight. */
 const ACTIONS: readonly (readonly [number, Action])[] = [
   [3, askEnds],
-  [3, askCommitted],
+  [3, queryCommittedOffsets],
   [3, auditBytes],
-  [2, list],
+  [2, recordTopicList],
   [1, grow],
   [2, alter],
   [2, askConfig],
@@ -46,10 +46,10 @@ export async function runAdmin(client: Client): Promise<void> {
 }
 
 /** Runs a query and records it in the history, unless it got no response. */
-export async function ask<T>(
+export async function recordQuery<T>(
   client: Client,
   call: () => Promise<T>,
-  body: (answer: T) => Body,
+  body: (answer: T) => OperationBody,
 ): Promise<T | undefined> {
   const { workload, name } = client
   const begun = workload.recorder.begin(name)
@@ -61,20 +61,20 @@ export async function ask<T>(
 
 async function askEnds(client: Client): Promise<void> {
   const partition = client.chance.below(client.workload.partitions)
-  await ask(
+  await recordQuery(
     client,
     () => findOffsets(client.cluster, [{ topic: TOPIC, partition, at: 'end' }]),
     ([found]) => ({ kind: 'end', topic: TOPIC, partition, highWatermark: found?.offset ?? -1 }),
   )
 }
 
-export async function askCommitted(client: Client): Promise<void> {
+export async function queryCommittedOffsets(client: Client): Promise<void> {
   const { cluster, workload } = client
   const partitions = Array.from({ length: workload.partitions }, (_, partition) => partition)
   const wanted = partitions.map((partition) => ({ topic: TOPIC, partition }))
   const coordinator = new Coordinator(cluster, GROUP)
   const call = () => fetchCommitted(coordinator, GROUP, wanted, cluster.requestTimeoutMs)
-  await ask(client, call, (found) => ({
+  await recordQuery(client, call, (found) => ({
     kind: 'committed',
     group: GROUP,
     positions: partitions.map((partition) => ({
@@ -99,7 +99,7 @@ async function auditBytes(client: Client): Promise<void> {
   if (first === undefined || end === undefined || end.offset <= first.offset) return
   const offset = first.offset + chance.below(end.offset - first.offset)
   const call = () => fetchRaw(cluster, { ...place, offset })
-  await ask(client, call, ({ batches }) => ({ kind: 'bytes', ...place, batches }))
+  await recordQuery(client, call, ({ batches }) => ({ kind: 'bytes', ...place, batches }))
 }
 
 /** Returns the history's name for a topic. A topic that can be re-created is qualified with its id. */
@@ -107,7 +107,7 @@ export function incarnationOf(topic: { readonly name: string; readonly topicId: 
   return topic.name === TOPIC ? TOPIC : `${topic.name}#${topic.topicId}`
 }
 
-export const existenceOf = (topic: string): string => `existence of ${topic}`
+export const existenceRegisterOf = (topic: string): string => `existence of ${topic}`
 
 /**
  * Whether a response may be stale. Each node answers from its own metadata copy, which can lag until the replicas have converged.
@@ -118,7 +118,7 @@ function mayLag({ workload }: Client): boolean {
 }
 
 /** Lists all topics, and records for each of `names` whether it exists. */
-export async function list(client: Client, names: readonly string[] = [TOPIC]): Promise<void> {
+export async function recordTopicList(client: Client, names: readonly string[] = [TOPIC]): Promise<void> {
   const { workload, name } = client
   const stale = mayLag(client)
   const begun = workload.recorder.begin(name)
@@ -135,7 +135,7 @@ export async function list(client: Client, names: readonly string[] = [TOPIC]): 
     // A lagging node may not know the topic yet.
     if (stale && found === undefined) continue
     const value = found === undefined ? 'absent' : 'there'
-    workload.recorder.also(also, { kind: 'read', register: existenceOf(wanted), value, stale })
+    workload.recorder.also(also, { kind: 'read', register: existenceRegisterOf(wanted), value, stale })
     if (wanted !== TOPIC || found === undefined) continue
     const partitions = String(found.partitions.length)
     workload.recorder.also(also, { kind: 'read', register: `partitions of ${TOPIC}`, value: partitions, stale })
@@ -145,7 +145,7 @@ export async function list(client: Client, names: readonly string[] = [TOPIC]): 
 }
 
 /** Runs a write to a single-value register, and records it in the history. */
-export async function write(
+export async function recordRegisterWrite(
   client: Client,
   register: string,
   value: string,
@@ -165,7 +165,7 @@ async function grow(client: Client): Promise<void> {
   const count = workload.partitions + 1
   if (count > PARTITIONS_MAX) return
   const call = () => growTopic(cluster, TOPIC, count)
-  const outcome = await write(client, `partitions of ${TOPIC}`, String(count), call)
+  const outcome = await recordRegisterWrite(client, `partitions of ${TOPIC}`, String(count), call)
   if (outcome === 'ok') workload.partitions = count
   if (outcome !== 'indeterminate') return
   const { value: topics } = await attempt(client, () => listTopics(cluster))
@@ -185,7 +185,7 @@ async function alter(client: Client): Promise<void> {
   const value = client.chance.pick(values)
   const resource = { type: 'topic', name: TOPIC } as const
   const call = () => alterConfig(client.cluster, resource, { [name]: value })
-  await write(client, `${name} of ${TOPIC}`, value, call)
+  await recordRegisterWrite(client, `${name} of ${TOPIC}`, value, call)
 }
 
 /**
@@ -209,14 +209,14 @@ async function alterTiering(client: Client): Promise<void> {
   }
   const configs = configsOf(chance)
   const call = () => alterConfig(cluster, { type: 'topic', name: TOPIC }, configs)
-  await write(client, `tiering of ${TOPIC}`, value, call)
+  await recordRegisterWrite(client, `tiering of ${TOPIC}`, value, call)
 }
 
 async function askConfig(client: Client): Promise<void> {
   const [name] = client.chance.pick(SETTINGS)
   const stale = mayLag(client)
   const call = () => describeConfig(client.cluster, { type: 'topic', name: TOPIC })
-  await ask(client, call, (entries) => ({
+  await recordQuery(client, call, (entries) => ({
     kind: 'read',
     register: `${name} of ${TOPIC}`,
     value: entries.find((entry) => entry.name === name)?.value ?? 'none',
@@ -248,5 +248,5 @@ async function takeIdentity(client: Client): Promise<void> {
     throwIfError(answer.errorCode, 'InitProducerId')
     return answer
   }
-  await ask(client, call, ({ producerId, producerEpoch }) => ({ kind: 'identity', producerId, producerEpoch }))
+  await recordQuery(client, call, ({ producerId, producerEpoch }) => ({ kind: 'identity', producerId, producerEpoch }))
 }

@@ -6,7 +6,7 @@ import { ProduceError } from '../../../../../src/client/producer/produce-batch.t
 import type { Offset } from '../../../../../src/base/brand.ts'
 import { crc32c } from '../../../../../src/base/crc32c.ts'
 import type { ObservedGroup } from '../../../../../src/replication/observer.ts'
-import { batchesIn } from '../../../../../src/records/batch-header.ts'
+import { batchPositionsIn } from '../../../../../src/records/batch-header.ts'
 import { recordsOf } from '../../../../../src/records/read.ts'
 import { StoreError } from '../../../../../src/storage/store.ts'
 import type { ProblemName } from '../../../world/problems.ts'
@@ -20,13 +20,13 @@ const READ_BYTES_MAX = 1 << 20
 const PLAN = { acks: 'all', idempotent: true, codec: 'none', lingerMs: 0 } as const
 
 /** The last acknowledged write of a key. */
-export interface Written {
+export interface LastKeyWrite {
   readonly offset: number
   /** Null if the key was deleted. */
   readonly value: string | null
 }
 
-export async function runKeeper(client: Client): Promise<void> {
+export async function runCompactedTopicWriter(client: Client): Promise<void> {
   const { workload, chance } = client
   if (!(await create(client))) return
   const producer = makeProducer(client, PLAN)
@@ -80,7 +80,7 @@ async function create(client: Client): Promise<boolean> {
 }
 
 /** Reports the keys that a replica of the compacted topic has lost, and the deleted ones that have reappeared. */
-export async function checkKept(workload: Workload, node: number, group: ObservedGroup): Promise<void> {
+export async function checkCompactedReplica(workload: Workload, node: number, group: ObservedGroup): Promise<void> {
   const newest = await newestOfWhole(workload, group)
   for (const [key, { offset, value }] of workload.kept) {
     const found = newest.get(key)
@@ -102,14 +102,14 @@ export async function checkKept(workload: Workload, node: number, group: Observe
  * Returns a digest of the newest record of each live key. It is equal for equivalent replicas of a compacted log, although each drops
  * old records and tombstones on its own schedule.
  */
-export async function meaningOf(workload: Workload, group: ObservedGroup): Promise<string> {
+export async function digestOfLiveKeys(workload: Workload, group: ObservedGroup): Promise<string> {
   const newest = [...(await newestOfWhole(workload, group))].filter(([, { value }]) => value !== null)
   const texts = newest.map(([key, { offset, value }]) => JSON.stringify([key, offset, value]))
   const crc = crc32c(new TextEncoder().encode(texts.toSorted().join('\n')))
   return `${texts.length} keys with CRC ${crc}`
 }
 
-async function newestOfWhole(workload: Workload, group: ObservedGroup): Promise<Map<string, Written>> {
+async function newestOfWhole(workload: Workload, group: ObservedGroup): Promise<Map<string, LastKeyWrite>> {
   // Detected corruption may reset the log (law R5), even while it is being read.
   const isWhole = (): boolean =>
     !group.raft.suspect && group.raft.commit.offset >= workload.world.invariants.committedOf(group.id)
@@ -120,13 +120,13 @@ async function newestOfWhole(workload: Workload, group: ObservedGroup): Promise<
   return newest
 }
 
-async function newestOf({ stored, raft }: ObservedGroup): Promise<Map<string, Written>> {
-  const newest = new Map<string, Written>()
+async function newestOf({ stored, raft }: ObservedGroup): Promise<Map<string, LastKeyWrite>> {
+  const newest = new Map<string, LastKeyWrite>()
   const below = raft.commit.offset
   for (let from: Offset = stored.logStart; from < below;) {
     const { chunks, next } = await stored.read({ from, below, maxBytes: READ_BYTES_MAX })
     for (const chunk of chunks) {
-      for (const at of batchesIn(chunk)) {
+      for (const at of batchPositionsIn(chunk)) {
         for (const { key, value, offset } of recordsOf(chunk, at)) {
           const text = value === null ? null : Buffer.from(value).toString('latin1')
           newest.set(Buffer.from(key ?? []).toString('latin1'), { offset, value: text })

@@ -1,11 +1,11 @@
 // Simulated consumers: manually assigned ones, which seek occasionally, and group members, which commit offsets.
 
-import { Consumer, type Assigned, type ConsumedRecord } from '../../../../../src/client/consumer/consumer.ts'
+import { Consumer, type AssignedPartition, type ConsumedRecord } from '../../../../../src/client/consumer/consumer.ts'
 import { KafkaError, RequestError } from '../../../../../src/client/client-error.ts'
 import { GroupConsumer } from '../../../../../src/client/consumer/group-consumer.ts'
 import type { SeenRecord } from '../../../../../src/chaos/history/history.ts'
 import { crcOf, tokenOf } from '../../../../../src/chaos/history/tokens.ts'
-import { attempt, GROUP, pause, placeOf, TOPIC, type Client } from '../workload.ts'
+import { attempt, GROUP, pause, readerPartitionKey, TOPIC, type Client } from '../workload.ts'
 
 const POLL_MS = 200
 const FETCH = { fetchWaitMs: 100, fetchBytesMax: 512 * 1024, partitionBytesMax: 128 * 1024 } as const
@@ -40,7 +40,7 @@ export async function runReader(client: Client): Promise<void> {
 function notePlaces({ workload }: Client, reader: string, consumer: Pick<Consumer, 'position'>): void {
   for (let partition = 0; partition < workload.partitions; partition++) {
     const at = consumer.position({ topic: TOPIC, partition })
-    if (at !== undefined) workload.places.set(placeOf(reader, partition), at)
+    if (at !== undefined) workload.places.set(readerPartitionKey(reader, partition), at)
   }
 }
 
@@ -60,7 +60,9 @@ function assign({ workload, chance, name }: Client, consumer: Consumer, seek: bo
   })
   const positions = places.map(({ topic, partition, offset }) => ({ topic, partition, from: offset }))
   workload.recorder.note(name, { kind: 'assign', positions })
-  consumer.assign(places.map(({ topic, partition, offset }): Assigned => ({ topic, partition, from: { offset } })))
+  consumer.assign(
+    places.map(({ topic, partition, offset }): AssignedPartition => ({ topic, partition, from: { offset } })),
+  )
 }
 
 /** Runs a group member that joins, consumes and commits, and occasionally leaves cleanly and rejoins. */

@@ -3,10 +3,10 @@
 
 import { KafkaError, RequestError, throwIfError } from '../../../../../src/client/client-error.ts'
 import {
-  type FetchedPlace,
-  type FetchPlace,
+  type SessionFetchResult,
+  type SessionFetchPosition,
   FetchSession,
-  placeKey,
+  fetchPositionKey,
 } from '../../../../../src/client/consumer/fetch-session.ts'
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
 import type { NetAddress } from '../../../../../src/env/network.ts'
@@ -34,7 +34,7 @@ async function watchOneLeader(client: Client): Promise<void> {
   if (node === undefined) return
   const places = await logEndsAt(client, node.id)
   const session = new FetchSession(cluster, { node, lane: 'main' })
-  const reported = new Map<number, FetchedPlace>()
+  const reported = new Map<number, SessionFetchResult>()
   for (let round = 0; round < ROUNDS_PER_SESSION && workload.phase !== 'over'; round++) {
     // As Java's consumer does with a partition whose records it has buffered.
     const wanted = new Map([...places].filter((_, i) => i === 0 || chance.chance(0.9)))
@@ -48,7 +48,7 @@ async function watchOneLeader(client: Client): Promise<void> {
     for (const fetched of partitions) {
       throwIfError(fetched.errorCode, 'fetch')
       reported.set(fetched.place.partition, fetched)
-      places.set(placeKey(fetched.place), { ...fetched.place, offset: fetched.highWatermark })
+      places.set(fetchPositionKey(fetched.place), { ...fetched.place, offset: fetched.highWatermark })
     }
     for (const { partitionIndex, highWatermark, logStartOffset } of seen) {
       const last = reported.get(partitionIndex) ?? { highWatermark: -1, logStart: -1 }
@@ -63,19 +63,19 @@ async function watchOneLeader(client: Client): Promise<void> {
 }
 
 /** Returns the log ends of the partitions that the node leads. */
-async function logEndsAt({ cluster }: Client, nodeId: number): Promise<Map<string, FetchPlace>> {
+async function logEndsAt({ cluster }: Client, nodeId: number): Promise<Map<string, SessionFetchPosition>> {
   const { topicId, partitions } = cluster.topic(TOPIC)!
-  const places = new Map<string, FetchPlace>()
+  const places = new Map<string, SessionFetchPosition>()
   for (const { partition, leader, leaderEpoch } of partitions) {
     if (leader !== nodeId) continue
     const [end] = await findOffsets(cluster, [{ topic: TOPIC, partition, at: 'end' }])
     const place = { topicId, partition, leaderEpoch, offset: end?.offset ?? 0, lastEpoch: -1 }
-    places.set(placeKey(place), place)
+    places.set(fetchPositionKey(place), place)
   }
   return places
 }
 
-async function fetchWithoutSession({ cluster }: Client, node: NetAddress, places: FetchPlace[]) {
+async function fetchWithoutSession({ cluster }: Client, node: NetAddress, places: SessionFetchPosition[]) {
   const connection = await cluster.connectionTo(node)
   const { responses } = await connection.request(fetch, () => ({
     maxWaitMs: 0,

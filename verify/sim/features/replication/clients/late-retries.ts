@@ -9,7 +9,7 @@ import { initProducerId } from '../../../../../src/protocol/messages/init-produc
 import { produce } from '../../../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../../../src/records/build.ts'
 import type { SentRecord } from '../../../../../src/chaos/history/history.ts'
-import { createWith } from './recreated-topics.ts'
+import { createTopicIncarnation } from './recreated-topics.ts'
 import { attempt, pause, type Client } from '../workload.ts'
 
 const PARTITION = 0
@@ -28,14 +28,14 @@ interface Sent {
 
 export async function runResender(client: Client): Promise<void> {
   const { chance } = client
-  for (let serial = 0; isOn(client); serial++) {
+  for (let serial = 0; isStillProducing(client); serial++) {
     const topic = `${client.name}-topic-${serial}`
-    const incarnation = await createWith(client, topic, {
+    const incarnation = await createTopicIncarnation(client, topic, {
       partitions: 1,
       segmentBytes: chance.pick(['8192', '65536']),
       replicationFactor: Math.min(3, client.workload.world.plan.nodes),
     })
-    const producerId = await identity(client)
+    const producerId = await obtainProducerId(client)
     if (incarnation !== undefined && producerId !== undefined) {
       await sendAndResend(client, { topic, incarnation, producerId })
     }
@@ -43,11 +43,11 @@ export async function runResender(client: Client): Promise<void> {
   }
 }
 
-export function isOn({ workload }: Client): boolean {
+export function isStillProducing({ workload }: Client): boolean {
   return workload.phase === 'working' || workload.phase === 'healed'
 }
 
-export async function identity(client: Client): Promise<number | undefined> {
+export async function obtainProducerId(client: Client): Promise<number | undefined> {
   const call = async (): Promise<number> => {
     const connection = await client.cluster.anyConnection()
     const answer = await connection.request(initProducerId, () => ({
@@ -79,7 +79,7 @@ export async function sendAndResend(
   },
 ): Promise<void> {
   const { workload, chance, name } = client
-  for (let sequence = 0; isOn(client); sequence++) {
+  for (let sequence = 0; isStillProducing(client); sequence++) {
     const token = `${incarnation}/${name}/${sequence}`
     const { key, value, crc } = workload.content.make(token, chance.between(10, valueBytesMax))
     const bytes = buildBatch([{ key, value, timestampMs: client.env.clock.nowMs() }], {
@@ -89,7 +89,7 @@ export async function sendAndResend(
     const offset = await sendFirst(client, sent)
     if (offset === undefined) return
     if (chance.chance(trimmed)) await trim(client, sent, offset + 1)
-    for (let again = chance.between(1, 3); again > 0 && isOn(client); again--) {
+    for (let again = chance.between(1, 3); again > 0 && isStillProducing(client); again--) {
       await pause(client, chance.between(50, 1_500))
       await resend(client, sent, offset)
     }

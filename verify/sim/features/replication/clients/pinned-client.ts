@@ -11,7 +11,7 @@ import { offsetFetch } from '../../../../../src/protocol/messages/offset-fetch.t
 import { produce } from '../../../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../../../src/records/build.ts'
 import type { Produce } from '../../../../../src/chaos/history/history.ts'
-import type { Begun, Body } from '../../../../../src/chaos/history/recorder.ts'
+import type { OperationInvocation, OperationBody } from '../../../../../src/chaos/history/recorder.ts'
 import { NODE_PORT, nodeHost } from '../../../cluster/node.ts'
 import { attemptOnce, pause, TOPIC, type Client } from '../workload.ts'
 
@@ -31,7 +31,7 @@ type Action = (client: Client, connect: Connect) => Promise<void>
 const ASKING: readonly Action[] = [askEnds, askEnds, askOffset]
 const WRITING: readonly Action[] = [writeRecord, writeOffset]
 
-export async function runStayer(client: Client, node: number): Promise<void> {
+export async function runPinnedClient(client: Client, node: number): Promise<void> {
   // Reads and writes need separate connections, because responses are ordered and a deposed leader never answers a write.
   await Promise.all([work(client, node, ASKING), work(client, node, WRITING)])
 }
@@ -117,14 +117,14 @@ async function writeRecord(client: Client, connect: Connect): Promise<void> {
   const index = chance.below(workload.partitions)
   const token = `${name}/${++workload.lastStayed}`
   const { key, value, crc } = workload.content.make(token, chance.between(10, 300))
-  const body = (outcome: Produce['records'][number]['outcome'], offset: number): Body => ({
+  const body = (outcome: Produce['records'][number]['outcome'], offset: number): OperationBody => ({
     kind: 'produce',
     acks: 'all',
     idempotent: false,
     ordered: false,
     records: [{ topic: TOPIC, partition: index, value: token, crc, outcome, offset }],
   })
-  const begun: Begun = workload.recorder.begin(name, body('indeterminate', -1))
+  const begun: OperationInvocation = workload.recorder.begin(name, body('indeterminate', -1))
   const { outcome, value: offset } = await attemptOnce(client, async () => {
     const records = buildBatch([{ key, value, timestampMs: client.env.clock.nowMs() }])
     const topicData = [{ name: TOPIC, partitionData: [{ index, records }] }]

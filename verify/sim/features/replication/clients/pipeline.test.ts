@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProduceBatch } from '../../../../../src/client/producer/produce-batch.ts'
-import { Pipeline, type Manner } from './pipeline.ts'
+import { Pipeline, type ImitatedClient } from './pipeline.ts'
 
 const PLACE = { topic: 'orders', partition: 0 } as const
 const IDENTITY = { producerId: 7, producerEpoch: 0 } as const
@@ -14,7 +14,7 @@ class Line {
   readonly written: number[] = []
   readonly #batches: ProduceBatch[]
 
-  constructor(manner: Manner, count: number) {
+  constructor(manner: ImitatedClient, count: number) {
     this.pipeline = new Pipeline(PLACE, manner, { codec: 'none' })
     this.#batches = Array.from({ length: count }, (_, ordinal) => {
       const batch = new ProduceBatch({ ...PLACE, ordinal, createdMs: 0, deadlineMs: 100 })

@@ -11,17 +11,17 @@
 
 import type { TopicPartition } from '../../../../../src/client/partition-offsets.ts'
 import type { ProduceBatch, ProducerIdentity } from '../../../../../src/client/producer/produce-batch.ts'
-import { sequencePlus } from '../../../../../src/records/batch-header.ts'
+import { incrementSequence } from '../../../../../src/records/batch-header.ts'
 import type { BatchOptions } from '../../../../../src/records/build.ts'
 
-export type Manner = 'librdkafka' | 'java'
+export type ImitatedClient = 'librdkafka' | 'java'
 
 const IN_FLIGHT_MAX = 5
 
 export class Pipeline {
   readonly topic: string
   readonly partition: number
-  readonly #manner: Manner
+  readonly #manner: ImitatedClient
   readonly #options: Pick<BatchOptions, 'codec' | 'level'>
   /** The batches that wait to be sent, ordered by ordinal. */
   #waiting: ProduceBatch[] = []
@@ -38,7 +38,11 @@ export class Pipeline {
   /** Whether the producer caused a sequence gap in this epoch, by abandoning a batch or overtaking one sent to a former leader. */
   #ownGap = false
 
-  constructor({ topic, partition }: TopicPartition, manner: Manner, options: Pick<BatchOptions, 'codec' | 'level'>) {
+  constructor(
+    { topic, partition }: TopicPartition,
+    manner: ImitatedClient,
+    options: Pick<BatchOptions, 'codec' | 'level'>,
+  ) {
     this.topic = topic
     this.partition = partition
     this.#manner = manner
@@ -75,7 +79,7 @@ export class Pipeline {
     if (!isAgain) {
       if (elsewhere) this.#ownGap = true
       batch.stamp(this.#identity, this.#nextSequence)
-      this.#nextSequence = sequencePlus(this.#nextSequence, batch.count)
+      this.#nextSequence = incrementSequence(this.#nextSequence, batch.count)
     }
     batch.attempts++
     this.#inFlight.set(batch, leader)

@@ -2,12 +2,12 @@
 // Chronik's own client. A wrong response therefore has the effect that it would have for users: duplicated or reordered records.
 
 import type { Timer } from '../../../../../src/env/env.ts'
-import { ProduceBatch, type Produced } from '../../../../../src/client/producer/produce-batch.ts'
+import { ProduceBatch, type ProducedRecordMetadata } from '../../../../../src/client/producer/produce-batch.ts'
 import { ProduceSender, type SendOutcome } from '../../../../../src/client/producer/produce-sender.ts'
-import { IdentitySource } from '../../../../../src/client/producer/producer-identity.ts'
+import { ProducerIdSource } from '../../../../../src/client/producer/producer-identity.ts'
 import type { ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
 import type { ProducerRecord } from '../../../../../src/client/producer/producer-placement.ts'
-import { Pipeline, type Manner } from './pipeline.ts'
+import { Pipeline, type ImitatedClient } from './pipeline.ts'
 import { attempt, type Client } from '../workload.ts'
 
 /** The interval at which blocked batches are checked again. */
@@ -18,9 +18,9 @@ const RECORDS_MAX = 2
 export class PipeliningProducer {
   readonly #client: Client
   readonly #options: ProducerOptions
-  readonly #manner: Manner
+  readonly #manner: ImitatedClient
   readonly #sender: ProduceSender
-  readonly #identity: IdentitySource
+  readonly #identity: ProducerIdSource
   readonly #pipelines = new Map<string, Pipeline>()
   readonly #open = new Map<Pipeline, ProduceBatch>()
   #nextOrdinal = 0
@@ -28,13 +28,13 @@ export class PipeliningProducer {
   #refreshing = false
   #whenEmpty: (() => void) | undefined
 
-  constructor(client: Client, options: ProducerOptions, manner: Manner) {
+  constructor(client: Client, options: ProducerOptions, manner: ImitatedClient) {
     this.#client = client
     this.#options = options
     this.#manner = manner
     // In non-idempotent mode, the sender waits for a response even if the leader has changed meanwhile.
     this.#sender = new ProduceSender(client.cluster, { ...options, idempotent: false })
-    this.#identity = new IdentitySource(client.cluster, options, {
+    this.#identity = new ProducerIdSource(client.cluster, options, {
       changed: () => this.#pump(),
       refused: (error) => {
         throw error
@@ -42,7 +42,7 @@ export class PipeliningProducer {
     })
   }
 
-  send({ topic, partition = 0, key, value }: ProducerRecord): Promise<Produced> {
+  send({ topic, partition = 0, key, value }: ProducerRecord): Promise<ProducedRecordMetadata> {
     const { clock, timers } = this.#client.env
     const pipeline = this.#pipelineOf(topic, partition)
     let batch = this.#open.get(pipeline)

@@ -9,14 +9,14 @@ import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
 import type { Producer } from '../../../../../src/client/producer/producer.ts'
 import type { SeenRecord } from '../../../../../src/chaos/history/history.ts'
 import { tieredConfigs } from '../../../cluster/bucket.ts'
-import { ask, existenceOf, incarnationOf, list } from './admin.ts'
+import { recordQuery, existenceRegisterOf, incarnationOf, recordTopicList } from './admin.ts'
 import { makeProducer, produce } from './producers.ts'
 import { fetchRaw } from '../../../../../src/chaos/clients/reading.ts'
 import { attempt, pause, type Client } from '../workload.ts'
 
 const PLAN = { acks: 'all', idempotent: true, codec: 'none', lingerMs: 0 } as const
 
-export async function runChurner(client: Client): Promise<void> {
+export async function runTopicRecreator(client: Client): Promise<void> {
   const { workload, chance } = client
   const producer = makeProducer(client, PLAN)
   for (let serial = 0; workload.phase !== 'over'; serial++) {
@@ -53,7 +53,7 @@ async function live(client: Client, producer: Producer, topic: string): Promise<
     await pause(client, chance.between(1, 300))
     await askFor(client, topic, incarnation)
   }
-  await list(client, [topic])
+  await recordTopicList(client, [topic])
   // Some topics are kept for the final read.
   if (chance.chance(0.2)) return false
   // An indeterminate offset commit may still take effect, on the next topic of this name.
@@ -65,7 +65,7 @@ async function create(client: Client, topic: string): Promise<string | undefined
   const { workload, chance } = client
   const { nodes, victim, lastLoss } = workload.world.plan
   const least = victim === undefined && !lastLoss ? 1 : 3
-  return createWith(client, topic, {
+  return createTopicIncarnation(client, topic, {
     partitions: 2,
     segmentBytes: chance.pick(['8192', '65536']),
     replicationFactor: nodes === 1 ? 1 : chance.pick([least, 3, 3, Math.min(nodes, 5)]),
@@ -73,7 +73,7 @@ async function create(client: Client, topic: string): Promise<string | undefined
   })
 }
 
-export async function createWith(
+export async function createTopicIncarnation(
   client: Client,
   topic: string,
   options: {
@@ -85,7 +85,7 @@ export async function createWith(
 ): Promise<string | undefined> {
   const { workload, name, cluster } = client
   const { partitions, segmentBytes, replicationFactor } = options
-  const common = { kind: 'write', register: existenceOf(topic), value: 'there' } as const
+  const common = { kind: 'write', register: existenceRegisterOf(topic), value: 'there' } as const
   const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const configs = { 'segment.bytes': segmentBytes, 'retention.ms': '-1', ...options.configs }
   const { outcome, retried, value } = await attempt(client, () =>
@@ -98,14 +98,14 @@ export async function createWith(
 
 export async function removeTopic(client: Client, topic: string, incarnation: string): Promise<boolean> {
   const { workload, name, cluster } = client
-  const common = { kind: 'write', register: existenceOf(topic), value: 'absent' } as const
+  const common = { kind: 'write', register: existenceRegisterOf(topic), value: 'absent' } as const
   const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const gone = { kind: 'delete', topic: incarnation } as const
   const alsoGone = workload.recorder.begin(name, { ...gone, outcome: 'indeterminate' })
   const { outcome, retried } = await attempt(client, () => deleteTopic(cluster, topic))
   workload.recorder.end(alsoGone, { ...gone, outcome })
   workload.recorder.end(begun, { ...common, retried, outcome })
-  if (outcome === 'ok') await list(client, [topic])
+  if (outcome === 'ok') await recordTopicList(client, [topic])
   return outcome === 'ok' && !retried
 }
 
@@ -129,7 +129,7 @@ async function readAll(client: Client, topic: string, incarnation: string): Prom
     }
     // Each read starts from the beginning, so the history treats it as a separate process.
     const reading = { ...client, name: `${client.name}/${incarnation}/${partition}` }
-    const records = await ask(reading, call, (read) => ({ kind: 'poll', records: read }))
+    const records = await recordQuery(reading, call, (read) => ({ kind: 'poll', records: read }))
     if (records === undefined) return false
   }
   return true
@@ -159,7 +159,7 @@ async function askFor(client: Client, topic: string, incarnation: string): Promi
   const { cluster } = client
   const call = () =>
     fetchCommitted(new Coordinator(cluster, GROUP), GROUP, [{ topic, partition: 0 }], cluster.requestTimeoutMs)
-  await ask(client, call, (found) => ({
+  await recordQuery(client, call, (found) => ({
     kind: 'read',
     register: `offset in ${incarnation}`,
     value: String(found[0]?.offset ?? -1),

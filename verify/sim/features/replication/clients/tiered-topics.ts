@@ -3,9 +3,9 @@
 
 import { alterConfig } from '../../../../../src/client/admin/configs.ts'
 import { tieredConfigs } from '../../../cluster/bucket.ts'
-import { createWith, removeTopic } from './recreated-topics.ts'
+import { createTopicIncarnation, removeTopic } from './recreated-topics.ts'
 import { makeProducer, produce } from './producers.ts'
-import { identity, isOn, sendAndResend } from './late-retries.ts'
+import { obtainProducerId, isStillProducing, sendAndResend } from './late-retries.ts'
 import { attempt, pause, type Client } from '../workload.ts'
 
 const PLAN = { acks: 'all', idempotent: true, codec: 'none', lingerMs: 0 } as const
@@ -15,12 +15,12 @@ interface Place {
   readonly incarnation: string
 }
 
-export async function runAger(client: Client): Promise<void> {
+export async function runTieredTopicWriter(client: Client): Promise<void> {
   const { chance, workload } = client
-  for (let serial = 0; isOn(client); serial++) {
+  for (let serial = 0; isStillProducing(client); serial++) {
     const topic = `${client.name}-topic-${serial}`
     const expires = chance.chance(0.3)
-    const incarnation = await createWith(client, topic, {
+    const incarnation = await createTopicIncarnation(client, topic, {
       partitions: 1,
       segmentBytes: '4096',
       replicationFactor: Math.min(3, workload.world.plan.nodes),
@@ -29,7 +29,7 @@ export async function runAger(client: Client): Promise<void> {
         ...(expires ? chance.pick([{ 'retention.bytes': '20000' }, { 'retention.ms': '700' }]) : {}),
       },
     })
-    const producerId = await identity(client)
+    const producerId = await obtainProducerId(client)
     if (incarnation !== undefined && producerId !== undefined) {
       if (expires) workload.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
       const place = { topic, incarnation }
@@ -38,7 +38,7 @@ export async function runAger(client: Client): Promise<void> {
       await sendAndResend(client, { ...place, producerId, trimmed: 0.1 })
       resending.over = true
       await others
-      if (isOn(client) && chance.chance(0.4)) await removeTopic(client, topic, incarnation)
+      if (isStillProducing(client) && chance.chance(0.4)) await removeTopic(client, topic, incarnation)
     }
     await pause(client, chance.between(50, 500))
   }
@@ -50,7 +50,7 @@ async function fill(client: Client, place: Place, until: { readonly over: boolea
   // The filler is a separate process in the history, because it runs concurrently with the resends.
   const filler = { ...client, name: `${client.name}-filler` }
   const producer = makeProducer(client, PLAN)
-  for (let serial = 0; isOn(client) && !until.over; serial++) {
+  for (let serial = 0; isStillProducing(client) && !until.over; serial++) {
     const token = `${place.incarnation}/${filler.name}/${serial}`
     const record = { ...place, partition: 0, token, bytes: chance.between(100, 3_000) }
     await produce(filler, producer, PLAN, [record])
@@ -68,7 +68,7 @@ async function endTiering(
   const { chance, cluster, workload } = client
   if (!chance.chance(0.3)) return
   await pause(client, chance.between(200, 3_000))
-  if (!isOn(client) || until.over) return
+  if (!isStillProducing(client) || until.over) return
   workload.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
   const configs = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
   await attempt(client, () => alterConfig(cluster, { type: 'topic', name: topic }, configs))
