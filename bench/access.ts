@@ -3,7 +3,7 @@
 
 import { type AclBinding, PatternType, Permission } from '../src/security/acl-binding.ts'
 import { AclIndex } from '../src/security/acl-index.ts'
-import { AclOperation, AclResource } from '../src/security/rights.ts'
+import { AclOperation, AclResource } from '../src/security/acl-operations.ts'
 import { AclAuthorizer } from '../src/security/acl-authorizer.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { machineLine } from './machine.ts'

@@ -120,7 +120,8 @@ async function scrape(): Promise<void> {
       }
     })
     console.log(
-      `${scrapes} scrapes of ${partitions} partitions, ${(bytes / 1e6).toFixed(2)} MB each: ${formatEventLoopStats(turns)} (bar ${BAR_TURN_MS} ms)`,
+      `${scrapes} scrapes of ${partitions} partitions, ${(bytes / 1e6).toFixed(2)} MB each: ` +
+        `${formatEventLoopStats(turns)} (bar ${BAR_TURN_MS} ms)`,
     )
     const [longest = 0, usual = 0] = [turns.longestMs[0], quiet.longestMs[0]]
     if (longest > Math.max(BAR_TURN_MS, usual)) process.exitCode = 1

@@ -18,7 +18,7 @@ import { produce } from '../src/protocol/messages/produce.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
-import { markRestored, createRestoreTopics } from '../src/restore/made-topics.ts'
+import { markRestored, createRestoreTopics } from '../src/restore/target-topics.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 

@@ -7,7 +7,7 @@ import { href, useRoute } from './live/route.ts'
 import { applyTheme, themeNow, themes } from './live/theme.ts'
 import { useCell } from './live/use-cell.ts'
 import { Help } from './parts/help.tsx'
-import { CurrentUser } from './parts/who.tsx'
+import { CurrentUser } from './parts/current-user.tsx'
 import { views } from './views/views.ts'
 import { formatTimeOfDay } from './words/format.ts'
 

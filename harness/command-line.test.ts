@@ -10,7 +10,7 @@ const run = (...args: string[]) => spawnSync(process.execPath, [program, ...args
 test("a program's header comment is its help", () => {
   const { status, stdout } = run('--help')
   assert.equal(status, 0)
-  assert.match(stdout, /^Real failures/)
+  assert.match(stdout, /^Runs failure scenarios/)
   assert.match(stdout, /\n {2}npm run failures -- --list\n/)
   assert.equal(headerCommentOf('// one\n//\n//   two\n\n// not this\nimport'), 'one\n\n  two')
 })

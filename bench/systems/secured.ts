@@ -6,7 +6,7 @@ import { setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { randomText } from '../../src/env/node/random-text.ts'
 import { ALL_OPERATIONS, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
-import { AclResource } from '../../src/security/rights.ts'
+import { AclResource } from '../../src/security/acl-operations.ts'
 import { NODE_FILE, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
 
 /** The connection settings for the measured clients. */

@@ -4,7 +4,7 @@ import { ApiError, type Api } from '../api/client.ts'
 import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
 import type { ClusterEvent, ClusterStatus, NodeStats } from '../api/types.ts'
 import { Cell } from './cell.ts'
-import { failOverToOtherNode } from './move-on.ts'
+import { failOverToOtherNode } from './failover.ts'
 import { type StatsByNode, statsByNode, withSamples } from './history.ts'
 
 const HISTORY_SECONDS = 900

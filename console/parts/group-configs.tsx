@@ -2,7 +2,7 @@
 
 import type { ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { ConfigTable } from './config-table.tsx'
 import { Panel } from './page.tsx'
 import { Loaded } from './state.tsx'

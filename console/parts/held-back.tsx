@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { HeldBackPartition, TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { count, duration, pluralize, UNKNOWN } from '../words/format.ts'
 import { AbortTransaction } from './abort-transaction.tsx'
 import { Panel } from './page.tsx'

@@ -1,6 +1,6 @@
 // Selects one partition of a topic, or none in particular.
 
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 
 export function PartitionSelect(props: {
   readonly topic: string

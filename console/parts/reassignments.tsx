@@ -1,7 +1,7 @@
 // Shows the ongoing partition reassignments: source and target replicas, progress and estimated time remaining.
 
 import { href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count, duration, UNKNOWN } from '../words/format.ts'
 import { type Move, progressSentence } from '../words/moves.ts'
 import { Name } from './name.tsx'

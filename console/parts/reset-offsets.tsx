@@ -3,7 +3,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import type { GroupDetail, OffsetReset } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { pluralize } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
 import { readTime } from '../words/when.ts'

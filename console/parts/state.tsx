@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import type { ApiError } from '../api/client.ts'
-import type { ApiQueryResult } from '../live/use-answer.ts'
+import type { ApiQueryResult } from '../live/use-api-query.ts'
 
 export function Empty(props: { readonly title: string; readonly children?: ComponentChildren }) {
   return (

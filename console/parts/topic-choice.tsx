@@ -1,7 +1,7 @@
 // A topic picker with search.
 
 import { useState } from 'preact/hooks'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count } from '../words/format.ts'
 import { Search } from './search.tsx'
 import { Empty, Loaded } from './state.tsx'

@@ -3,7 +3,7 @@
 import type { ClusterStatus, ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { useCell } from '../live/use-cell.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { Page } from '../parts/page.tsx'

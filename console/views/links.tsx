@@ -2,7 +2,7 @@
 
 import type { LinkPage } from '../api/types.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { QuotaRow } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DeleteQuotas, QuotaDialog } from '../parts/quota-dialogs.tsx'

@@ -2,7 +2,7 @@
 
 import { type SchemaVersion, subjectSegment } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Loaded } from '../parts/state.tsx'

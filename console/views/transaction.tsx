@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { TransactionDetail, TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { TransactionPage, TransactionRow } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
-import { useApiQuery } from '../live/use-answer.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'

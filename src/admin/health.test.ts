@@ -9,7 +9,7 @@ import { ALLOWS_ALL } from '../security/authorizer.ts'
 import type { Readiness } from './cluster-admin.ts'
 import { serveHealthCheck } from './health.ts'
 import { httpApi } from './http-api.ts'
-import { testAuthenticator } from './testing/callers-with.ts'
+import { testAuthenticator } from './testing/test-authenticator.ts'
 
 test('livez reports that the process runs, and readyz that the node can serve', () => {
   const answer = (path: string, reason?: string, method = 'GET') =>

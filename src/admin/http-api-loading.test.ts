@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { createLogger } from '../env/node/logger.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import { httpApi } from './http-api.ts'
-import { testAuthenticator } from './testing/callers-with.ts'
+import { testAuthenticator } from './testing/test-authenticator.ts'
 
 test('a failure to load the API fails the request, not the process', async (t) => {
   const hooks = registerHooks({

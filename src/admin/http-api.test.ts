@@ -12,8 +12,8 @@ import type { ClusterAdmin } from './cluster-admin.ts'
 import { httpApi } from './http-api.ts'
 import { type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
-import { testApiContext } from './testing/here-with.ts'
-import { testAuthenticator } from './testing/callers-with.ts'
+import { testApiContext } from './testing/test-api-context.ts'
+import { testAuthenticator } from './testing/test-authenticator.ts'
 
 let cluster: FakeCluster
 let admin: ClusterAdmin | undefined

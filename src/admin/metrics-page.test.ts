@@ -9,7 +9,7 @@ import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import { httpApi } from './http-api.ts'
 import { metricsPage } from './metrics-page.ts'
-import { testAuthenticator } from './testing/callers-with.ts'
+import { testAuthenticator } from './testing/test-authenticator.ts'
 
 const PARTITIONS = 10_000
 

@@ -22,9 +22,9 @@ import {
   type MetadataSource,
   PendingClusterState,
 } from './cluster-state.ts'
-import { TopicDefaultsPoller } from './defaults-watch.ts'
+import { TopicDefaultsPoller } from './defaults-poller.ts'
 import { HeldOffsets } from './held-offsets.ts'
-import { GroupOffsetsPoller } from './offsets-watch.ts'
+import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'
 

@@ -6,7 +6,7 @@ import { allChunks, openChainTail } from './chain.ts'
 import { type ChunkIndex, chunkIndex } from './chunk-index.ts'
 import { listAllObjects, listFolders } from './lists.ts'
 import { backupsFolder, chunkFolder, backupFolderOf } from './names.ts'
-import { decodeBackupPart, isBackupDamage, readIndex } from './object-end.ts'
+import { decodeBackupPart, isBackupDamage, readIndex } from './object-footer.ts'
 
 const DELETE_BATCH_SIZE = 500
 

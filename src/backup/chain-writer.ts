@@ -9,7 +9,7 @@ import { JoinedBody, type ChunkDraft, type ClusterStateUpdate, type ClusterState
 import { type ChunkIndex, encodeChunkIndex, backupPage, type BackupPageInput } from './chunk-index.ts'
 import { listChunkIds } from './lists.ts'
 import { chunkFolder, newChunkId, pageFolder, parseChunkId } from './names.ts'
-import { encodeBackupTrailer } from './object-end.ts'
+import { encodeBackupTrailer } from './object-footer.ts'
 import { BackupPositions } from './positions.ts'
 
 /** A page is written after this many chunks or index bytes, which bounds the chunks a reader must open one by one. */

@@ -5,7 +5,7 @@ import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { type ChunkIndex, chunkIndex, type BackupPage, backupPage } from './chunk-index.ts'
 import { type ListedChunkId, listChunkIds } from './lists.ts'
 import { chunkFolder, pageFolder, parseChunkId } from './names.ts'
-import { corruptBackupError, decodeBackupPart, indexFromObjectTail, readIndex } from './object-end.ts'
+import { corruptBackupError, decodeBackupPart, indexFromObjectTail, readIndex } from './object-footer.ts'
 
 const READ_CONCURRENCY = 16
 

@@ -7,7 +7,7 @@ import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type ChunkByteRange } from './chunk-index.ts'
-import { encodeBackupTrailer } from './object-end.ts'
+import { encodeBackupTrailer } from './object-footer.ts'
 
 /** The data that one fetch returned for one partition. */
 export interface FetchedPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc' | 'isTransactional'> {

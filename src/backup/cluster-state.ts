@@ -15,7 +15,7 @@ import { ZERO_UUID } from '../protocol/schema.ts'
 import { SEAL_RANDOM_BYTES, type SecretSealer } from '../security/sealed.ts'
 import { offsetsOfGroup, type OffsetsOfGroup } from './chunk-index.ts'
 import type { ClusterStateUpdate } from './chunk-draft.ts'
-import { decodeBackupPart, corruptBackupError } from './object-end.ts'
+import { decodeBackupPart, corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
 export interface ClusterMetadataCopy {

@@ -11,7 +11,7 @@ import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './c
 import type { OffsetsOfGroup, RecordPiece, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
 import { chunkFolder } from './names.ts'
-import { corruptBackupError } from './object-end.ts'
+import { corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
 type StoreReader = Pick<ObjectStore, 'get' | 'list'>

@@ -6,7 +6,7 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { BaseContents } from './base-contents.ts'
 import { deleteBase, idOfBase, listBases } from './bases.ts'
 import { openChainTail } from './chain.ts'
-import { isBackupDamage } from './object-end.ts'
+import { isBackupDamage } from './object-footer.ts'
 import { OpenBackup } from './open-backup.ts'
 import { verifyBackup } from './verify.ts'
 

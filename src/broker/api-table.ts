@@ -2,7 +2,7 @@
 // no other API. It has the same keys as the codec's table, so that none is forgotten.
 
 import { APIS, type KnownApi } from '../protocol/apis.ts'
-import { AclOperation, type PerResourcePermissions } from '../security/rights.ts'
+import { AclOperation, type PerResourcePermissions } from '../security/acl-operations.ts'
 import { consumerGroupApis } from './api-tables/consumer-group.ts'
 import { membershipApis } from './api-tables/membership.ts'
 import { shareFetchApis } from './api-tables/share-fetch.ts'

@@ -13,7 +13,7 @@ import type { MessageFormat } from '../protocol/message.ts'
 import { Reader } from '../protocol/reader.ts'
 import { encodeResponse } from '../protocol/requests.ts'
 import { allowsOnCluster, type Authorizer } from '../security/authorizer.ts'
-import type { RequiredPermissions } from '../security/rights.ts'
+import type { RequiredPermissions } from '../security/acl-operations.ts'
 import {
   Accepted,
   CLOSE_CONNECTION,

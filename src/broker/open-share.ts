@@ -6,7 +6,7 @@ import { internalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.
 import { levelOf, logIdOf, type MetadataChange, type TopicImage } from '../controller/metadata/metadata-image.ts'
 import { groupPartition } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { SHARE_PAUSE_RPC } from '../share/fetch/pause-calls.ts'
+import { SHARE_PAUSE_RPC } from '../share/fetch/pause-rpc.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome, type ShareTopic } from '../share/ports.ts'
 import { ShareManager } from '../share/share.ts'
 import { coalesceCalls } from './group-metadata.ts'

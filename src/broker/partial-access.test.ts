@@ -7,7 +7,7 @@ import type { GroupRequestContext } from '../groups/group-api.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { AclOperation, AclResource } from '../security/rights.ts'
+import { AclOperation, AclResource } from '../security/acl-operations.ts'
 import {
   accessRig,
   succeedingGroupCoordinator,

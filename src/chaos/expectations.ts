@@ -2,7 +2,7 @@
 // reported, not checked.
 
 import type { PhaseFigures } from './phases.ts'
-import { count, formatPreciseDuration } from './report/words.ts'
+import { count, formatSpan } from './report/words.ts'
 
 export interface Expectation {
   /** The expectation as a complete sentence. */
@@ -20,7 +20,7 @@ export const writesContinue: Expectation = {
   text: `A majority is up: every record is acknowledged, and writes stall for at most ${PAUSE_MS_MAX / 1000} s.`,
   judge: (figures) => {
     if (figures.unavailableMs > PAUSE_MS_MAX) {
-      return `Nothing was acknowledged for ${formatPreciseDuration(figures.unavailableMs)}.`
+      return `Nothing was acknowledged for ${formatSpan(figures.unavailableMs)}.`
     }
     return allAcknowledged(figures)
   },

@@ -1,7 +1,7 @@
 // The log of a run's phases, faults and recoveries. Times are Unix times in milliseconds, which the report later converts to relative
 // times.
 
-import type { NodeFaultName } from './breakages.ts'
+import type { NodeFaultName } from './node-faults.ts'
 import type { PhaseSpan } from './phases.ts'
 import type { MetricSample } from './report-data.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Delivery } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
-import { nodeFaults } from './breakages.ts'
+import { nodeFaults } from './node-faults.ts'
 import type { InjectedFault } from './journal.ts'
 import { latencyOf } from './phases.ts'
 import type { LeaderSpan, Timeline } from './report-data.ts'

@@ -1,7 +1,7 @@
 // Parses the command-line options that describe ACLs: the resource, and the operations that are allowed or denied.
 
 import { type AclBinding, PatternType, Permission, ACL_OPERATIONS, ACL_WILDCARD } from '../security/acl-binding.ts'
-import { AclResource, CLUSTER_RESOURCE_NAME } from '../security/rights.ts'
+import { AclResource, CLUSTER_RESOURCE_NAME } from '../security/acl-operations.ts'
 import { unmatchableAclProblem } from '../security/unmatchable-acl.ts'
 import { usageError } from '../base/failure.ts'
 

@@ -1,7 +1,7 @@
 // Serves the metrics of a long-running command at the address of its --metrics option.
 
 import { Failure } from '../base/failure.ts'
-import { parseAddress } from '../base/given-values.ts'
+import { parseAddress } from '../base/parse-options.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { NetError, type NetListener } from '../env/network.ts'
 import type { BackupCliContext } from './backup/backup-options.ts'

@@ -22,7 +22,7 @@ import {
   RESULT_FIELDS,
   submit,
 } from './commands.ts'
-import { defineBatchCommand } from './in-pieces.ts'
+import { defineBatchCommand } from './batch-command.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'

@@ -27,7 +27,7 @@ import {
 } from './commands.ts'
 import { configText } from './create-topics.ts'
 import { deadLetterNameProblem, groupCountRefusal, groupResourceRefusal } from './group-config-rules.ts'
-import { type BatchContext, defineBatchCommand } from './in-pieces.ts'
+import { type BatchContext, defineBatchCommand } from './batch-command.ts'
 import { fixedConfigProblem } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'

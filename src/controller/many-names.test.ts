@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type CommandResult, ResourceType } from './commands.ts'
-import { CHUNK_WEIGHT_MAX } from './in-pieces.ts'
+import { CHUNK_WEIGHT_MAX } from './batch-command.ts'
 import { LoglessController } from './testing/logless-controller.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 

@@ -6,7 +6,7 @@ import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
 import type { Group } from './group.ts'
 import type { GroupHost } from './group-host.ts'
 import { topicIdOf } from './group-records.ts'
-import { offsetTombstone } from './offset-operations.ts'
+import { offsetTombstone } from './group-offset-store.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 const CATCH_UP_RETRY_MS = 1_000

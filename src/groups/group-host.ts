@@ -7,7 +7,7 @@ import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupBatch, GroupError } from './group-batch.ts'
-import type { GroupOffsetStore } from './offset-operations.ts'
+import type { GroupOffsetStore } from './group-offset-store.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
 export interface GroupHostOptions extends GroupCoordinatorOptions {

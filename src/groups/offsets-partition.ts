@@ -12,7 +12,7 @@ import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupHost } from './group-host.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { GroupCleanup } from './group-cleanup.ts'
-import { offsetTombstone, GroupOffsetStore } from './offset-operations.ts'
+import { offsetTombstone, GroupOffsetStore } from './group-offset-store.ts'
 import {
   decodeOffsetsTopicRecord,
   encodeOffsetsTopicRecord,
@@ -66,7 +66,7 @@ export class OffsetsPartition {
         resign: () => this.#resign(),
       },
     })
-    const parts = { shard: this.#partition, stored: this.#stored, offsets: this.offsets }
+    const parts = { coordinatorPartition: this.#partition, stored: this.#stored, offsets: this.offsets }
     this.host = new GroupHost({ ...options, ...parts })
     this.#cleanUp = new GroupCleanup(this.host)
     this.#partition.start()

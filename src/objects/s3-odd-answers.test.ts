@@ -9,7 +9,7 @@ import { testBytes } from '../env/testing/test-bytes.ts'
 import { failsAs } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import type { ObjectStore } from './object-store.ts'
-import { FAILED_COMPLETIONS } from './testing/odd-answers.ts'
+import { FAILED_COMPLETIONS } from './testing/s3-anomalies.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 import type { TestS3Request } from './testing/test-s3.ts'
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ATTRIBUTES_AT, stampBatch } from '../records/batch-header.ts'
-import { at as readAt, completed, producer, produced, refusal, values } from './testing/asking.ts'
+import { at as readAt, completed, producer, produced, refusal, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 const RESTORING = { 'chronik.restoring': true }

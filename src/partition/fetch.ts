@@ -10,7 +10,7 @@ import type { ReadRequest, StoredBytes } from '../storage/store.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
 import { findRecordAhead, fromFirstRecord } from './records-ahead.ts'
-import type { ReadCommittedView } from './transactions/stable-records.ts'
+import type { ReadCommittedView } from './transactions/read-committed-view.ts'
 import { isNotLocalError, readFromRemoteLog, readLocalOrRemote } from './whole-log.ts'
 
 export interface FetchBounds {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { filterBatch } from '../records/filter.ts'
-import { produced } from './testing/asking.ts'
+import { produced } from './testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
 
 const BYTES = 70 * 1024 * 1024

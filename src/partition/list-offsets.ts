@@ -10,7 +10,7 @@ import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
-import type { ReadCommittedView } from './transactions/stable-records.ts'
+import type { ReadCommittedView } from './transactions/read-committed-view.ts'
 import { readLocalOrRemote, seekTimestampLocalOrRemote } from './whole-log.ts'
 
 export const LATEST_TIMESTAMP = -1

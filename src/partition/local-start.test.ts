@@ -6,7 +6,7 @@ import { asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import type { Partition } from './partition.ts'
-import { at, errorOf, produced, producer, values } from './testing/asking.ts'
+import { at, errorOf, produced, producer, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 /** Four records of one producer. The first two are not on local disk. */

@@ -6,7 +6,7 @@ import { asNodeId, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
 import { recordsOf } from '../records/read.ts'
-import { at, errorOf, produced, producer, refusal, values } from './testing/asking.ts'
+import { at, errorOf, produced, producer, refusal, values } from './testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS, request } from './testing/fixture.ts'
 
 test('produced records become readable once committed, not before', async () => {

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { StoreError, type StoredBytes } from '../storage/store.ts'
-import { at, errorOf, produced, values } from './testing/asking.ts'
+import { at, errorOf, produced, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 test('a possibly deposed leader returns nothing that makes clients reset their position', async () => {

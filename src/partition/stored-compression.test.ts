@@ -6,7 +6,7 @@ import { crc32c } from '../base/crc32c.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ATTRIBUTES_AT, batchBytesAt, batchPositionsIn, codecIdAt, crcAt } from '../records/batch-header.ts'
 import { codecOf } from '../records/codecs.ts'
-import { at, produced, producer, refusal, values } from './testing/asking.ts'
+import { at, produced, producer, refusal, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 test('a topic with a compression.type stores batches with that codec, however they arrived', async () => {

@@ -14,7 +14,7 @@ import {
   type ValueCodec,
   type Nullability,
   type MessageVersion,
-} from './plain-codecs.ts'
+} from './primitive-codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Field, FieldOptions, StructNode, TypeNode } from './schema.ts'
 import { Writer } from './writer.ts'

@@ -3,7 +3,7 @@
 // schemas. If the process forbids code generation, the loop is used.
 
 import { sameValue } from './defaults.ts'
-import type { ValueCodec } from './plain-codecs.ts'
+import type { ValueCodec } from './primitive-codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 

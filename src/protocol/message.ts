@@ -4,7 +4,7 @@
 import { ALL_API_KEYS, type ApiName } from './api-keys.ts'
 import { compileStruct } from './codec.ts'
 import { EncodeError, ProtocolError } from './errors.ts'
-import type { ValueCodec } from './plain-codecs.ts'
+import type { ValueCodec } from './primitive-codecs.ts'
 import { Reader } from './reader.ts'
 import { struct, type Field, type EncodableValue, type DecodedValue, type StructNode } from './schema.ts'
 import { Writer } from './writer.ts'

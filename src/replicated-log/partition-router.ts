@@ -13,8 +13,8 @@ export interface RoutedPartition {
 }
 
 /** The serving coordinator partition for a key, or the error code if there is none. */
-export type Route<Shard> =
-  | { readonly coordinatorPartition: Shard; readonly errorCode: typeof ErrorCode.NONE }
+export type Route<Routed> =
+  | { readonly coordinatorPartition: Routed; readonly errorCode: typeof ErrorCode.NONE }
   | { readonly coordinatorPartition: undefined; readonly errorCode: ErrorCode }
 
 /** The result for FindCoordinator: the partition whose leader is the key's coordinator. */
@@ -25,9 +25,9 @@ export interface CoordinatorLookup {
   readonly partition: number
 }
 
-export interface PartitionRouterOptions<Shard> {
+export interface PartitionRouterOptions<Routed> {
   readonly log: Logger
-  readonly open: (log: ReplicatedLog) => Shard
+  readonly open: (log: ReplicatedLog) => Routed
   readonly topic: {
     /** Names the topic in log messages, including the article ("the …"). */
     readonly description: string
@@ -39,12 +39,12 @@ export interface PartitionRouterOptions<Shard> {
   }
 }
 
-export class PartitionRouter<Shard extends RoutedPartition> {
-  readonly #options: PartitionRouterOptions<Shard>
-  readonly #partitions = new Map<number, Shard>()
+export class PartitionRouter<Routed extends RoutedPartition> {
+  readonly #options: PartitionRouterOptions<Routed>
+  readonly #partitions = new Map<number, Routed>()
   #closed = false
 
-  constructor(options: PartitionRouterOptions<Shard>) {
+  constructor(options: PartitionRouterOptions<Routed>) {
     this.#options = options
   }
 
@@ -62,29 +62,29 @@ export class PartitionRouter<Shard extends RoutedPartition> {
 
   close(): void {
     this.#closed = true
-    for (const shard of this.#partitions.values()) shard.close()
+    for (const routed of this.#partitions.values()) routed.close()
     this.#partitions.clear()
   }
 
   /** Returns all local partitions, whether or not they are serving. */
-  all(): Iterable<Shard> {
+  all(): Iterable<Routed> {
     return this.#partitions.values()
   }
 
   /** Returns the local partition with this index, whether or not it is serving. */
-  at(partition: number): Shard | undefined {
+  at(partition: number): Routed | undefined {
     return this.#partitions.get(partition)
   }
 
-  route(key: string): Route<Shard> {
+  route(key: string): Route<Routed> {
     const { topic } = this.#options
     const count = this.#closed ? undefined : topic.partitionCount()
     if (count === undefined) return noRoute(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    const shard = this.#partitions.get(topic.partitionOf(key, count))
-    if (shard === undefined) return noRoute(ErrorCode.NOT_COORDINATOR)
-    const { unavailable } = shard
+    const routed = this.#partitions.get(topic.partitionOf(key, count))
+    if (routed === undefined) return noRoute(ErrorCode.NOT_COORDINATOR)
+    const { unavailable } = routed
     return unavailable === ErrorCode.NONE
-      ? { coordinatorPartition: shard, errorCode: ErrorCode.NONE }
+      ? { coordinatorPartition: routed, errorCode: ErrorCode.NONE }
       : noRoute(unavailable)
   }
 
@@ -106,5 +106,5 @@ export class PartitionRouter<Shard extends RoutedPartition> {
 }
 
 function noRoute(errorCode: ErrorCode) {
-  return { shard: undefined, errorCode }
+  return { coordinatorPartition: undefined, errorCode }
 }

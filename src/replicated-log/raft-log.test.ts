@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../base/brand.ts'
 import { baseOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
-import { soleVoterOf, standaloneLogHost } from './testing/alone.ts'
+import { soleVoterOf, standaloneLogHost } from './testing/standalone.ts'
 import { opaqueBatch } from './testing/batches.ts'
 import { MemoryStore } from '../storage/testing/memory-store.ts'
 

@@ -23,7 +23,7 @@ import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'
 import { TieredStartVerifier } from './catch-up/remote-starts.ts'
-import { RaftGroupScheduler } from './wakeups.ts'
+import { RaftGroupScheduler } from './group-scheduler.ts'
 
 /** The most snapshots that this node sends concurrently, across all peers and groups. */
 const INSTALLS_MAX = 2

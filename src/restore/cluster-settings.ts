@@ -15,7 +15,7 @@ import { initProducerId } from '../protocol/messages/init-producer-id.ts'
 import { quotaEntityKey } from '../security/client-quota.ts'
 import { SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
 import type { RestoreFailure } from './restore-failures.ts'
-import { forEachPipelined } from './side-by-side.ts'
+import { forEachPipelined } from './pipelined.ts'
 
 export interface RestoredSettings {
   readonly users: number

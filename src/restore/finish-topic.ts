@@ -7,8 +7,8 @@ import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
 import { findProducers } from '../client/transactions/admin-transactions.ts'
 import type { PartitionRestore } from './partition-restore.ts'
-import type { GroupOffsetsRestorer } from './group-positions.ts'
-import { describeRestoreStates, markRestored } from './made-topics.ts'
+import type { GroupOffsetsRestorer } from './group-offsets.ts'
+import { describeRestoreStates, markRestored } from './target-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 
 /** Thrown when a restored topic does not match the backup. */

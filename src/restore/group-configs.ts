@@ -4,7 +4,7 @@ import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
-import { forEachPipelined } from './side-by-side.ts'
+import { forEachPipelined } from './pipelined.ts'
 
 /** Idempotent. Returns the number of configs that it set, and adds the others to `leftOut`. Throws KafkaError, RequestError. */
 export async function restoreGroupConfigs(

@@ -3,7 +3,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { StoredPiece } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
-import { corruptBackupError, isBackupDamage } from '../backup/object-end.ts'
+import { corruptBackupError, isBackupDamage } from '../backup/object-footer.ts'
 import { Condition } from '../env/condition.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { PartitionRestore } from './partition-restore.ts'

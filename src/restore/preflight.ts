@@ -9,7 +9,7 @@ import type { Cluster, ClusterInfo } from '../client/cluster.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { describeCluster } from '../protocol/messages/describe-cluster.ts'
-import { AclOperation } from '../security/rights.ts'
+import { AclOperation } from '../security/acl-operations.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 

@@ -8,7 +8,7 @@ import { throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
-import { offsetsOfTopics } from './group-positions.ts'
+import { offsetsOfTopics } from './group-offsets.ts'
 
 export interface FeatureLevelRequirement {
   readonly level: number

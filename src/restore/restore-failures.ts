@@ -1,6 +1,6 @@
 // Failures of single items in a restore. A failed topic, group, user or quota does not stop the others, and the next run retries it.
 
-import { isBackupDamage } from '../backup/object-end.ts'
+import { isBackupDamage } from '../backup/object-footer.ts'
 import { KafkaError } from '../client/client-error.ts'
 import { DamagedPiece } from './batch-cut.ts'
 

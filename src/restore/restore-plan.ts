@@ -17,7 +17,7 @@ import {
   withoutTiering,
 } from './chosen-topics.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
-import { describeRestoreStates, createRestoreTopics } from './made-topics.ts'
+import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
 import { type PlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, limitProblems } from './preflight.ts'
 import { levelOfCluster, levelProblems, restoreLevelRequirements } from './required-level.ts'

@@ -5,8 +5,8 @@ import type { AclIndex, AclSubject } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
 import { AclDecision } from './operation-sets.ts'
 import { isNodePrincipal, principalText } from './principal.ts'
-import type { AclOperation, AclResource } from './rights.ts'
-import { normalizeAclHost } from './rule-host.ts'
+import type { AclOperation, AclResource } from './acl-operations.ts'
+import { normalizeAclHost } from './acl-host.ts'
 
 export interface AclAuthorizerOptions {
   /** Returns the current ACLs, or undefined if they are not loaded yet, in which case only superusers are allowed. */

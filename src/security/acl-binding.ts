@@ -2,7 +2,7 @@
 // ResourceType, PatternType, AclOperation and AclPermissionType.
 
 import { principalProblem } from '../base/config/superusers.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './acl-operations.ts'
 
 /** Kafka's ANY code, which matches every value in an ACL filter. */
 export const ACL_FILTER_ANY = 1

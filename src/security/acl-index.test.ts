@@ -5,7 +5,7 @@ import { type AclBinding, type AclBindingFilter, ACL_FILTER_ANY, PatternType, Pe
 import { AclIndex, ANY_ACL } from './acl-index.ts'
 import { AclDecision } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
-import { AclOperation, AclResource } from './rights.ts'
+import { AclOperation, AclResource } from './acl-operations.ts'
 import { scenario } from './testing/decision-cases.ts'
 
 const reads: AclBinding = {

@@ -2,7 +2,7 @@
 // bit n represents the operation with code n.
 
 import { type Requester, type Authorizer, withoutDenialLogging } from './authorizer.ts'
-import { type AclResource, ACL_OPERATIONS_BY_RESOURCE } from './rights.ts'
+import { type AclResource, ACL_OPERATIONS_BY_RESOURCE } from './acl-operations.ts'
 
 /** The value of `authorizedOperations` when the client did not request it. */
 export const AUTHORIZED_OPERATIONS_OMITTED = -2147483648

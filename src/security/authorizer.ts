@@ -1,7 +1,7 @@
 // The authorizer interface. Every request is authorized through it, whichever interface it arrived on.
 
 import type { Principal } from './principal.ts'
-import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './rights.ts'
+import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from './acl-operations.ts'
 
 /** The identity and origin of a request, on which authorization may depend. */
 export interface Requester {

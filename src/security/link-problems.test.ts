@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LINK_PROBLEM_KINDS } from '../base/link-report.ts'
 import { visibleLinkProblems } from './link-problems.ts'
-import { AclResource } from './rights.ts'
+import { AclResource } from './acl-operations.ts'
 
 test('names are filtered by their own ACLs, and the rest needs an ACL on the cluster', () => {
   const problems = LINK_PROBLEM_KINDS.flatMap((kind) => [

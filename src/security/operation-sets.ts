@@ -1,7 +1,7 @@
 // The operations that ACLs allow and deny for one principal and host, as bit sets in which bit n represents the operation with code n.
 
 import { type AclBinding, ALL_OPERATIONS, Permission } from './acl-binding.ts'
-import { AclOperation } from './rights.ts'
+import { AclOperation } from './acl-operations.ts'
 
 export interface AclOperationSets {
   readonly allowed: number

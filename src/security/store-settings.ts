@@ -1,6 +1,6 @@
 // Interprets Kafka's keystore and truststore settings for both nodes and clients: which files they refer to, and what those contain.
 
-import { TLS_FILE_CONFIGS } from '../base/config/encryption-configs.ts'
+import { TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
 import type { TlsIdentity, TlsVersion } from '../env/tls.ts'
 import { caCertificatesOf, tlsIdentityFromKeyStore, KeyStoreError, pemIdentity } from './key-store.ts'
 

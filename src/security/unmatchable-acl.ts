@@ -3,8 +3,8 @@
 
 import { type AclBinding, PatternType, ACL_WILDCARD } from './acl-binding.ts'
 import { ANONYMOUS, principalText, HTTP_TOKEN_PRINCIPAL } from './principal.ts'
-import { AclResource, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
-import { normalizeAclHost } from './rule-host.ts'
+import { AclResource, SUBJECT_RESOURCE_PREFIX } from './acl-operations.ts'
+import { normalizeAclHost } from './acl-host.ts'
 
 // Hosts are compared as text, so only the form in which the node writes a client's address matches.
 const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)'

@@ -6,7 +6,7 @@ import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { AclIndex } from '../security/acl-index.ts'
 import { ALLOWS_ALL, withoutDenialLogging } from '../security/authorizer.ts'
 import { nodePrincipal } from '../security/principal.ts'
-import { AclOperation, AclResource } from '../security/rights.ts'
+import { AclOperation, AclResource } from '../security/acl-operations.ts'
 import { createAuthorizer } from './access-control.ts'
 
 const requesterOf = (name: string) => ({

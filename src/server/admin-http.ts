@@ -1,7 +1,7 @@
 // The node's HTTP server. It opens at the very start, so that it reports liveness, and what the node is waiting for, long before the
 // node is ready.
 
-import type { ApiContext } from '../admin/api/here.ts'
+import type { ApiContext } from '../admin/api/context.ts'
 import type { NodeQuotas } from '../admin/api/quota-meter.ts'
 import { ChaosReports } from '../admin/chaos-reports.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
@@ -23,11 +23,11 @@ import { QuietLog } from '../env/quiet-log.ts'
 import { failedLoginFields } from '../security/audit.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { KafkaAccessOptions, NodeKafkaAccess } from './kafka-access.ts'
-import { NodeMonitoring, type NodeMonitoringOptions } from '../admin/watch/watching.ts'
+import { NodeMonitoring, type NodeMonitoringOptions } from '../admin/watch/node-monitoring.ts'
 import type { NodeCertificates } from './encrypted-listeners.ts'
-import { allowsUnauthenticatedFrom } from './open-listeners.ts'
+import { allowsUnauthenticatedFrom } from './unauthenticated-listeners.ts'
 import { type ChronikOptions, OptionsError } from './options.ts'
-import { listenWhenResolvable } from './own-names.ts'
+import { listenWhenResolvable } from './host-name-wait.ts'
 
 interface HttpEndpoints {
   readonly http: NetAddress | undefined
@@ -134,7 +134,7 @@ export class AdminHttp {
   /** Serves the data loss API while the node waits for its cluster, because it may not start until a loss is accepted (decision 0023). */
   async serveLossApi(losses: LossAdmin): Promise<void> {
     if (this.#listener === undefined) return
-    const { startupApiContext } = await import('../admin/api/here.ts')
+    const { startupApiContext } = await import('../admin/api/context.ts')
     const here = startupApiContext({ losses, timers: this.#state.timers }, () => {
       const readiness = this.#state.readiness()
       return readiness.ready ? 'it has only just begun to serve' : readiness.reason

@@ -6,7 +6,7 @@ import type { Clock, Logger, Timers } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import type { CleanupStack } from './closing.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
 import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
 import {
   clusterShutdownDelayMs,
@@ -14,7 +14,7 @@ import {
   type ReplicaNeed,
   replicaNeedAcrossVoterSets,
   type ShutdownPeers,
-} from './needed.ts'
+} from './replica-need.ts'
 import { type MachineStop, StopStage } from './shard.ts'
 
 const CHECK_INTERVAL_MS = 250

@@ -4,7 +4,7 @@ import { listenerConfigText, ownListenerConfigText } from '../base/config/listen
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { protocolUsesTls } from '../security/security-protocol.ts'
-import type { CleanupStack } from './closing.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
 import type { CertificatesEnv, ListenerCertificates } from './listener-certificates.ts'
 import { type ChronikOptions, type ListenerOptions, OptionsError } from './options.ts'
 

@@ -9,9 +9,9 @@ import type { Env } from '../env/env.ts'
 import { type AuditActor, auditChange } from '../security/audit.ts'
 import { credentialOf, saltPasswordForAllMechanisms, SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
 import { protocolUsesSasl } from '../security/security-protocol.ts'
-import type { CleanupStack } from './closing.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
 import type { ChronikOptions } from './options.ts'
-import { type NodeListener, retryControllerCommand } from './registering.ts'
+import { type NodeListener, retryControllerCommand } from './registration.ts'
 
 const CONFIGURED: AuditActor = {
   principal: { type: 'Config', name: 'first.user.file' },

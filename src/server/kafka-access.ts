@@ -1,11 +1,11 @@
 // The admin API's Kafka client, opened on first use.
 
-import type { ApiContext, KafkaAccess } from '../admin/api/here.ts'
+import type { ApiContext, KafkaAccess } from '../admin/api/context.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { LinkedTopics } from '../admin/linked-topics.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
-import type { NodeMonitoring } from '../admin/watch/watching.ts'
+import type { NodeMonitoring } from '../admin/watch/node-monitoring.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Producer } from '../client/producer/producer.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'

@@ -9,8 +9,8 @@ import { Cluster } from '../client/cluster.ts'
 import { HANDSHAKE_REFUSED_CODE } from '../peers/transport/client-lane.ts'
 import type { Env } from '../env/env.ts'
 import { type NetAddress, NetError, type Network } from '../env/network.ts'
-import type { InternalConnector } from './own-clients.ts'
-import type { NodeListener } from './registering.ts'
+import type { InternalConnector } from './internal-connector.ts'
+import type { NodeListener } from './registration.ts'
 
 export const REQUEST_MS_MAX = 5_000
 const CONNECT_MS_MAX = 1_000

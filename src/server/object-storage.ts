@@ -27,9 +27,9 @@ import { GuardedStore } from '../tiering/guarded-store.ts'
 import { tieredPartitionOf } from '../tiering/object-names.ts'
 import { TierAdmin } from '../tiering/tier-admin.ts'
 import { TierLists } from '../tiering/tier-list.ts'
-import { leaseRenewalMs, TIER_INTERVALS, type TieringOverrides } from '../tiering/tier-pace.ts'
+import { leaseRenewalMs, TIER_INTERVALS, type TieringOverrides } from '../tiering/tier-intervals.ts'
 import { TierReadService } from '../tiering/read/tier-reading.ts'
-import type { CleanupStack } from './closing.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
 
 export interface ObjectStorageOptions {
   readonly env: Env

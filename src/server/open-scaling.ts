@@ -12,7 +12,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import type { CleanupStack } from './closing.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
 
 export function openScaling(parts: {
   readonly env: Env

@@ -1,8 +1,8 @@
 // Detects security configs that would have no effect on this node's listeners. Each fails startup, because the operator relies on it.
 
-import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/encryption-configs.ts'
+import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
 import { parseListenerConfigName, ownListenerConfigText } from '../base/config/listener-configs.ts'
-import { JWKS_ACCESS_CONFIGS } from '../base/config/login-configs.ts'
+import { JWKS_ACCESS_CONFIGS } from '../base/config/authentication-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { withoutSecrets } from '../base/redaction.ts'
 import {

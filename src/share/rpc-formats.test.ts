@@ -6,8 +6,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { RpcBody } from '../peers/rpc-bodies.ts'
-import { SHARE_PAUSE_RPC } from './fetch/pause-calls.ts'
-import { SHARE_PARTITION_RPC } from './leader-calls.ts'
+import { SHARE_PAUSE_RPC } from './fetch/pause-rpc.ts'
+import { SHARE_PARTITION_RPC } from './leader-rpc.ts'
 import { SHARE_STATE_RPC, StateCommandKind } from './state/state-commands.ts'
 
 const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }

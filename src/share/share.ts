@@ -10,9 +10,9 @@ import { ShareReadCache } from './delivery/read-cache.ts'
 import { SharePartitions } from './delivery/share-partitions.ts'
 import type { LongPoll } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
-import { ShareLeaderRpc } from './leader-calls.ts'
+import { ShareLeaderRpc } from './leader-rpc.ts'
 import type { ShareCluster } from './ports.ts'
-import { sharePartitionStatsOf, type ShareGroupStats } from './share-figures.ts'
+import { sharePartitionStatsOf, type ShareGroupStats } from './share-stats.ts'
 import {
   declareAcknowledgementMetric,
   declareShareMetrics,

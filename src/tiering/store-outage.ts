@@ -3,7 +3,7 @@
 
 import type { Clock, Random } from '../env/env.ts'
 import { backoffMs, wideJitter } from '../env/retry.ts'
-import type { TierIntervals } from './tier-pace.ts'
+import type { TierIntervals } from './tier-intervals.ts'
 
 const PAUSE_MS_MIN = 1000
 

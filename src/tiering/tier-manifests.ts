@@ -5,7 +5,7 @@ import { asOffset, type LeaderEpoch, type LogId, type Offset } from '../base/bra
 import type { TierChange, TierState } from '../base/tier-state.ts'
 import type { Env } from '../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { DelayedObjectDeleter } from './clean/disposal.ts'
+import type { DelayedObjectDeleter } from './clean/delayed-deleter.ts'
 import { newestCompleteManifest } from './lost-manifest.ts'
 import { encodeManifest, encodePage } from './manifest-codec.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
@@ -14,7 +14,7 @@ import { inMemoryBody } from './copy/segment-upload.ts'
 import { objectsOfSegment, tierStateOf, withPage } from './tier-drafts.ts'
 import type { TierLimits } from './tier-limits.ts'
 import type { TierList, TierLists } from './tier-list.ts'
-import type { TierIntervals } from './tier-pace.ts'
+import type { TierIntervals } from './tier-intervals.ts'
 import type { TierRegister } from './tier-register.ts'
 
 /** How many deletion delays to wait before replacing a missing manifest. Deletions run late after a store outage. */

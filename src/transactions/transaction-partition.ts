@@ -91,7 +91,7 @@ export class TransactionPartition {
         },
       },
     })
-    const parts = { shard: this.#partition, table: this.#table }
+    const parts = { coordinatorPartition: this.#partition, table: this.#table }
     this.#queue = new TransitionQueue({ clock: env.clock, log, nextProducerId, ...parts })
     this.#partition.start()
   }

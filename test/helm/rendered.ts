@@ -1,7 +1,7 @@
 // The chart's rendered objects as the API server accepted them, and the start options that a node would derive from them.
 
 import assert from 'node:assert/strict'
-import { mergeSettings } from '../../src/cli/options/gather.ts'
+import { mergeSettings } from '../../src/cli/options/merge-settings.ts'
 import { type StartOptions, startOptions } from '../../src/cli/options/start.ts'
 import { parseTomlFile } from '../../src/cli/options/toml-file.ts'
 

@@ -168,7 +168,7 @@ describe('the package', () => {
         ...readFileSync(join(installed, 'dist', file), 'utf8').matchAll(/^\/\/ ([\w-]+\/\S+\.ts)$/gm),
       ])
       .map((match) => match[1] ?? '')
-    assert.ok(sources.includes('src/chaos/perform.ts'))
+    assert.ok(sources.includes('src/chaos/run-command.ts'))
     assert.deepEqual(
       sources.filter((source) => !source.startsWith('src/')),
       [],

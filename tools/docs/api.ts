@@ -4,7 +4,7 @@ import { API_PATH } from '../../src/admin/api-path.ts'
 import { type OperationTable, schemaOf } from '../../src/admin/api/openapi.ts'
 import type { Operation, ReferenceSection } from '../../src/admin/api/operation.ts'
 import { operations } from '../../src/admin/api/operations.ts'
-import { type JsonSchema, describeAcceptedValues } from '../../src/admin/api/wanted.ts'
+import { type JsonSchema, describeAcceptedValues } from '../../src/admin/api/accepted-values.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const SUBJECTS: readonly ReferenceSection[] = [
@@ -79,8 +79,9 @@ function section(operation: Operation, components: Record<string, JsonSchema>): 
   if (body !== undefined) parts.push(fields('field', schemaOf(body, 'input', components)))
   if (answer !== undefined) {
     const schema = schemaOf(answer, 'output', components)
+    const type = describeAcceptedValues(schema)
     const named =
-      schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${describeAcceptedValues(schema)}](#${describeAcceptedValues(schema).toLowerCase()}).`
+      schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${type}](#${type.toLowerCase()}).`
     parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${named}`)
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)

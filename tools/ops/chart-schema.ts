@@ -1,7 +1,7 @@
 // Generates the JSON schema that Helm validates the chart's values against, including every node setting. A setting that users must
 // not give has an explanation as its required value, because that is the only part of a schema that Helm prints.
 
-import { tlsConfigs } from '../../src/base/config/encryption-configs.ts'
+import { tlsConfigs } from '../../src/base/config/tls-configs.ts'
 import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
 import { environmentName, settings } from '../../src/cli/options/options.ts'
 import { MEMBERS_MAX } from '../../src/controller/members/member-image.ts'

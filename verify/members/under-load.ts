@@ -4,8 +4,8 @@
 //   node verify/members/under-load.ts [--runs 10] [--seed 1]
 
 import { CHRONIK } from '../../harness/paths.ts'
-import { parseChaosOptions } from '../../src/chaos/asked.ts'
-import { runChaosCommand } from '../../src/chaos/perform.ts'
+import { parseChaosOptions } from '../../src/chaos/parse-options.ts'
+import { runChaosCommand } from '../../src/chaos/run-command.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
 import { grow } from '../../src/chaos/scenarios/grow.ts'
 import { shrink } from '../../src/chaos/scenarios/shrink.ts'

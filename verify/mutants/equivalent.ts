@@ -8,7 +8,7 @@ export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
   'find-damage.ts /nextMagic never: found - MAGIC_AT + BATCH_HEADER_BYTES > block.length':
     'what would begin at a header cut off by the end of the block is read anew and checked whole before it is ' +
     'believed, and where it is not, the next block begins before it',
-  'memory-pool.ts /MemoryPool/giveBack never: this.#freeBytes <= this.#keptBytesMax':
+  'memory-pool.ts /MemoryPool/recycle never: this.#freeBytes <= this.#keptBytesMax':
     'within the bound, the loop takes nothing from the sizes that follow',
   'log-state.ts /LogState/truncate always: offset < this.fileEnd':
     'where the cut is at or above the end of the files, no segment begins or ends above it, so that none is removed or cut',
@@ -17,19 +17,19 @@ export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
 }
 
 export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
-  'elections.ts /Elections/grants always: this.#replica.hardState.votedFor === this.#grant.to':
+  'elections.ts /Elections/hasPendingVote always: this.#replica.hardState.votedFor === this.#grant.to':
     'only a clearance replaces a vote within its term, and it needs entries to be durable that were accepted after the vote: ' +
     'that was durable before them, and said',
   'elections.ts /Elections/newTerm unset: this.#grant = undefined':
     'a grant of an earlier term is to one whom this replica did not vote for in this one, so that `hasVoted` holds it ' +
     'back, or it is replaced when the vote is given',
   "roles.ts /Roles/onVoteRequest never: this.#role === 'leader'": 'a leader has voted for itself in its term',
-  'follower.ts /Follower/newTerm unset: this.#said = undefined':
+  'follower.ts /Follower/newTerm unset: this.#lastAck = undefined':
     'the first message of a leader asks for an answer, whatever was said before',
-  'follower.ts /Follower/hasNews never: durability.suspect': 'a suspect then says the same more often',
-  'follower.ts /Follower/newTerm unset: this.#owed = false':
+  'follower.ts /Follower/hasProgress never: durability.suspect': 'a suspect then says the same more often',
+  'follower.ts /Follower/newTerm unset: this.#ackRequested = false':
     'nothing is said before a leader verified something, and its first message asks for an answer',
-  'elections.ts /Elections/stand unset: this.#logStart = log.logStart':
+  'elections.ts /Elections/startElection unset: this.#logStart = log.logStart':
     'a log start that was heard in an earlier candidacy is as good: what lies below it is committed, and one that is below ' +
     'the own log start moves nothing',
   'roles.ts /Roles/becomeFollower no newTerm: this.#elections.newTerm()':
@@ -51,9 +51,9 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'sending.ts /append always: log.holds(prev)':
     'where the logs are taken to agree was a position of this log when it was found; of those it loses only what lies ' +
     'below its start, which is asked first',
-  'disk-health.ts /DiskHealth/answered only STALLED_MS_MAX: Math.min(2 * this.#stalledMs, STALLED_MS_MAX)':
+  'disk-health.ts /DiskHealth/clearStall only STALLED_MS_MAX: Math.min(2 * this.#stalledMs, STALLED_MS_MAX)':
     'twice the least is the most: the bound holds should either be changed',
-  'formation.ts /Formation/makeOwn always: error instanceof Error':
+  'formation.ts /Formation/persistAndAnnounce always: error instanceof Error':
     'whatever writes a cluster down fails with an Error',
   'formation.ts /Formation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
   'formation-status.ts /decodeStatus always: isRecord(value)':
@@ -65,15 +65,15 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'formation-status.ts /isPairs always: Array.isArray(value)':
     'what is no array has no `every`: that throws, as the refusal does',
   "group.ts /RaftGroup/receive always: message.kind === 'append'": 'no other message has bytes',
-  'group.ts /RaftGroup/begin never: this.#closed': 'a replica that has closed releases nothing',
+  'group.ts /RaftGroup/applyInstall never: this.#closed': 'a replica that has closed releases nothing',
   "leader-transfers.ts /LeaderTransfers/transferableCount always: group.raft.role === 'leader'":
     'only a leader knows of anybody who has caught up',
-  ['group.ts /RaftGroup/carryOut exchanged: ' +
+  ['group.ts /RaftGroup/applyEffects exchanged: ' +
   'this.stored.snapshots.settled(effects.committed) … this.#listener.onCommitted(effects.committed)']:
     'what is settled is looked at once a snapshot was written, in a later turn',
   'group.ts /RaftGroup/append always: error instanceof StoreError': 'no other error has such a code',
   'group.ts /RaftGroup/step always: this.#raft.deadlineMs !== before': 'the node hears again what it knows',
-  'incoming-install.ts /IncomingInstall/take unset: this.#gathering = undefined #2':
+  'incoming-install.ts /IncomingInstall/addChunk unset: this.#partial = undefined #2':
     'what is whole is continued by no piece; until the next begins only its memory is held',
   'read-index-batcher.ts /ReadIndexBatcher/advanced always: waiter.voters.has(node)':
     'an answer of one who is no voter confirms nothing',
@@ -94,21 +94,22 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'a read of nothing, at the end of the log, answers with nothing, from memory',
   'entry-codec.ts /readEntry never: length === 0':
     'saves an allocation: an empty view of the frame equals the shared empty payload',
-  'follower.ts /Follower/take never: batches[0]!.nextOffset > ours':
+  'follower.ts /Follower/appendEntries never: batches[0]!.nextOffset > ours':
     'saves a copy: the filter keeps every batch if it keeps the first',
-  'follower.ts /Follower/take never: areAllNew': 'saves a copy: the filter keeps every batch if it keeps the first',
-  'progress-tracker.ts /ProgressTracker/clearances never: this.#round === 0':
+  'follower.ts /Follower/appendEntries never: areAllNew':
+    'saves a copy: the filter keeps every batch if it keeps the first',
+  'progress-tracker.ts /ProgressTracker/healedSuspects never: this.#round === 0':
     'saves a loop: every suspicion raises the round, so in round 0 the loop finds none',
   'raft.ts /Raft/step always: ops.some(mayChangeVoters)':
     'saves a comparison: the voters change only with a log operation other than an append',
   "raft.ts  always: kind !== 'append'": 'saves a comparison: an append leaves the voters as they were last reported',
-  'followers.ts /Followers/lagging never: caughtUp':
+  'followers.ts /FollowerTracker/lagging never: caughtUp':
     'saves a clock read: `inSync` is true for a follower that has caught up',
   'in-sync-view.ts /InSyncView/inSync never: replicas.every(isInSync)':
     'saves a copy: the filter then keeps every replica',
   "in-sync-view.ts /InSyncView/broadcastChanges never: group.raft.role !== 'leader'":
     'saves an allocation: only a leader has followers that could lag',
-  'log-changes.ts /LogChanges/append never: end - at === within.length':
+  'log-changes.ts /LogOpApplier/append never: end - at === within.length':
     'saves an allocation: a view of the whole array has the same bytes',
   'replicator.ts /Replicator/forgetAll unset: this.#fresh = undefined':
     "only frees memory earlier: a new leader's first pump sends probes, which are never entries, and then drops the batches",
@@ -125,6 +126,6 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'an ended queue reports no pending bytes, whatever it has counted',
   'send-queue.ts /SendQueue/whenTaken never: this.#awaiting.length === 0': 'saves a search: the count is then 0',
   'send-queue.ts /SendQueue/whenTaken never: count === 0': 'saves a callback that would call nobody',
-  'followers.ts /Followers/lagging always: suspect':
+  'followers.ts /FollowerTracker/lagging always: suspect':
     'saves a clock read: the next condition tests `suspect` again, and `inSync` is true for a follower that has caught up',
 }

@@ -10,7 +10,7 @@ import { listUsers, setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
 import { ANY_ACL } from '../../src/security/acl-index.ts'
-import { AclOperation, AclResource } from '../../src/security/rights.ts'
+import { AclOperation, AclResource } from '../../src/security/acl-operations.ts'
 import type { NotedSecurity } from './fixture.ts'
 import type { ProduceRecorder } from './notes.ts'
 

@@ -2,8 +2,8 @@
 
 import { aclOperationName } from '../../security/acl-binding.ts'
 import { type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
-import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
-import type { RequestIdentity } from '../callers/visit.ts'
+import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
+import type { RequestIdentity } from '../callers/request-identity.ts'
 import { ApiError } from '../errors.ts'
 import type { IsAuthorized, Operation } from './operation.ts'
 import type { NodeQuotas } from './quota-meter.ts'

@@ -9,7 +9,7 @@ import { clientPartitionKey, type TopicPartition } from '../../client/partition-
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { byCodeUnit } from '../names.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 import { lagsOf, sumOfKnown } from './lag.ts'
 import { fetchHighWatermarks } from './leaders.ts'
 import type { OperationResponse } from './operation.ts'

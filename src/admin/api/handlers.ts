@@ -14,7 +14,7 @@ import { tierHandlers } from './handlers/tiers.ts'
 import { topicHandlers } from './handlers/topics.ts'
 import { transactionHandlers } from './handlers/transactions.ts'
 import { watchHandlers } from './handlers/watch.ts'
-import type { Handlers } from './here.ts'
+import type { Handlers } from './context.ts'
 import { openApi } from './openapi.ts'
 import { type Operations, operations } from './operations.ts'
 

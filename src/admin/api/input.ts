@@ -4,7 +4,7 @@ import type * as z from 'zod/mini'
 import type { HttpRequest } from '../../env/http.ts'
 import { ApiError } from '../errors.ts'
 import type { FieldsSchema } from './operation.ts'
-import { jsonSchemaOf, describeAcceptedValues } from './wanted.ts'
+import { jsonSchemaOf, describeAcceptedValues } from './accepted-values.ts'
 
 /** Throws ApiError `BAD_REQUEST`. */
 export function queryOf(schema: FieldsSchema | undefined, { query }: HttpRequest): unknown {

@@ -2,7 +2,7 @@
 
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 import { fetchEndsAndSkipped, fetchPartitionExtents } from './leaders.ts'
 
 export interface GroupPosition extends TopicPartition {

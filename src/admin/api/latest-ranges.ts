@@ -1,7 +1,7 @@
 // Finds where the last N records of each partition start. Transaction markers and aborted records occupy offsets too.
 
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 import { fetchEndsAndSkipped } from './leaders.ts'
 import type { ReadRange } from './record-pages.ts'
 

@@ -9,7 +9,7 @@ import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { ApiError } from '../errors.ts'
 import { poll, raceTimeout } from '../../env/retry.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 
 /** Longer than any healthy node needs, but short enough for an interactive request. */
 export const NODE_QUERY_MS_MAX = 1_500

@@ -3,7 +3,7 @@
 import * as z from 'zod/mini'
 import { API_PATH } from '../api-path.ts'
 import type { Operation } from './operation.ts'
-import type { JsonSchema } from './wanted.ts'
+import type { JsonSchema } from './accepted-values.ts'
 
 export type OperationTable = Readonly<Record<string, Operation>>
 

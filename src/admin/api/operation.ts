@@ -3,8 +3,13 @@
 
 import type * as z from 'zod/mini'
 import type { AuditAction } from '../../security/audit.ts'
-import type { AclOperation, AclResource, RequiredPermissions, PerResourcePermissions } from '../../security/rights.ts'
-import type { HttpAuthMethod } from '../callers/ways.ts'
+import type {
+  AclOperation,
+  AclResource,
+  RequiredPermissions,
+  PerResourcePermissions,
+} from '../../security/acl-operations.ts'
+import type { HttpAuthMethod } from '../callers/auth-methods.ts'
 import type { ApiErrorCode } from '../errors.ts'
 
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE'

@@ -11,7 +11,7 @@ import { type DecodedPart, type DecodedParts, RecordDecoder, schemaIdText } from
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { Requester } from '../../security/authorizer.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { RecordJson } from './record-json.ts'
 import type { ScannedRecord } from './record-scan.ts'

@@ -12,7 +12,7 @@ import { STEP_BYTES, Turns } from '../../env/turns.ts'
 import { codecIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import type { LogRecord } from '../../records/read.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 import { RECORDS_RESPONSE_BYTES_MAX, BATCH_PARTS_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { FilteredRecord } from './record-filter.ts'
 

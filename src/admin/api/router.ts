@@ -11,7 +11,7 @@ import { type Caller, authorizeOperation, HandlerAuthorizer, streamWhileAuthoriz
 import { auditHttpChange } from './audit.ts'
 import { apiErrorOfClientError } from './client-errors.ts'
 import { handlers } from './handlers.ts'
-import type { ApiContext } from './here.ts'
+import type { ApiContext } from './context.ts'
 import { chunkedJsonResponse } from './json.ts'
 import { bodyOf, queryOf } from './input.ts'
 import type { IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'

@@ -2,7 +2,7 @@
 // filtered by the same ACLs.
 
 import type { SeriesFilter } from '../../base/metrics/text-format.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { Event } from '../watch/cluster-watch.ts'
 import type { IsAuthorized } from './operation.ts'

@@ -8,10 +8,10 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { principalText } from '../../security/principal.ts'
 import { credentialOf, saltPasswordForAllMechanisms } from '../../security/sasl/scram-credential.ts'
 import { PasswordChecks } from '../../broker/login/password-checks.ts'
-import { testAuthenticator } from '../testing/callers-with.ts'
+import { testAuthenticator } from '../testing/test-authenticator.ts'
 import type { Accounts } from './callers.ts'
 import { SESSIONS_MAX, SESSIONS_OF_USER_MAX, Sessions } from './sessions.ts'
-import { SESSION_HOURS_MAX } from './ways.ts'
+import { SESSION_HOURS_MAX } from './auth-methods.ts'
 
 const simulation = new Simulation(1)
 const env = simulation.host('node').boot()

@@ -18,8 +18,8 @@ import {
   basicCredentialsOf,
   type BasicCredentials,
   requestSourceOf,
-} from './shown.ts'
-import { SESSION_HOURS_MAX, type HttpAuthMethod } from './ways.ts'
+} from './credentials.ts'
+import { SESSION_HOURS_MAX, type HttpAuthMethod } from './auth-methods.ts'
 
 /** The users of the cluster, as the node knows them. */
 export interface Accounts {

@@ -3,7 +3,7 @@
 
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Random } from '../../env/env.ts'
-import { SESSION_HOURS_MAX } from './ways.ts'
+import { SESSION_HOURS_MAX } from './auth-methods.ts'
 
 export const SESSIONS_MAX = 1_000
 export const SESSIONS_OF_USER_MAX = 20

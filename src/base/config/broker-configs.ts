@@ -16,8 +16,8 @@ import {
   stringConfig,
 } from './definition.ts'
 import { balanceConfigs } from './balance-configs.ts'
-import { tlsConfigs } from './encryption-configs.ts'
-import { authenticationConfigs } from './login-configs.ts'
+import { tlsConfigs } from './tls-configs.ts'
+import { authenticationConfigs } from './authentication-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
 import { reassignmentConfigs } from './reassignment-configs.ts'

@@ -4,8 +4,8 @@
 import { assert } from '../assert.ts'
 import { allBrokerConfigs, type BrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable, ConfigValue } from './definition.ts'
-import { tlsConfigs } from './encryption-configs.ts'
-import { JWKS_ACCESS_CONFIGS, JWKS_URL_CONFIG, SASL_MECHANISMS, saslConfigs } from './login-configs.ts'
+import { tlsConfigs } from './tls-configs.ts'
+import { JWKS_ACCESS_CONFIGS, JWKS_URL_CONFIG, SASL_MECHANISMS, saslConfigs } from './authentication-configs.ts'
 import { parseConfig } from './parse.ts'
 import type { ConfigTexts } from './resolve.ts'
 

@@ -1,7 +1,7 @@
 // The handlers of the consumer protocol (KIP-848) and of offsets in transactions, with the ACL operations that each needs.
 
 import { APIS } from '../../protocol/apis.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { serveApi } from '../dispatcher.ts'
 import { ConsumerGroupDescribeHandler, ConsumerGroupHeartbeatHandler } from '../handlers/consumer-groups.ts'
 import { TxnOffsetCommitHandler } from '../handlers/txn-offset-commit.ts'

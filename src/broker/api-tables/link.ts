@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } from '../../protocol/messages/link.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { serveApi, type ServedApi } from '../dispatcher.ts'
 import { coalesceCalls } from '../group-metadata.ts'
 import { alterLinksHandler } from '../handlers/link/alter-links.ts'

@@ -1,7 +1,7 @@
 // The handlers that move partitions and change the nodes of the cluster, with the ACL operations that each needs.
 
 import { APIS } from '../../protocol/apis.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { serveApi } from '../dispatcher.ts'
 import { AlterPartitionReassignmentsHandler } from '../handlers/membership/alter-partition-reassignments.ts'
 import { AlterReplicaLogDirsHandler } from '../handlers/membership/alter-replica-log-dirs.ts'

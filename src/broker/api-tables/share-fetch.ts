@@ -1,7 +1,7 @@
 // The handlers of share consumers that fetch and acknowledge records (KIP-932), with the ACL operations that each needs.
 
 import { APIS } from '../../protocol/apis.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { serveApi } from '../dispatcher.ts'
 import { ShareAcknowledgeHandler, ShareFetchHandler } from '../handlers/share-fetch.ts'
 import type { Services } from '../services.ts'

@@ -1,7 +1,7 @@
 // The handlers of share group membership and administration (KIP-932), with the ACL operations that each needs.
 
 import { APIS } from '../../protocol/apis.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { serveApi } from '../dispatcher.ts'
 import { AlterShareGroupOffsetsHandler } from '../handlers/share-groups/alter-offsets.ts'
 import { DeleteShareGroupOffsetsHandler } from '../handlers/share-groups/delete-offsets.ts'

@@ -1,7 +1,7 @@
 // The handlers of transactions, with the ACL operations that each needs.
 
 import { APIS } from '../../protocol/apis.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { serveApi } from '../dispatcher.ts'
 import { AddOffsetsToTxnHandler } from '../handlers/transactions/add-offsets-to-txn.ts'
 import { AddPartitionsToTxnHandler } from '../handlers/transactions/add-partitions-to-txn.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { produced } from '../../partition/testing/asking.ts'
+import { produced } from '../../partition/testing/partition-requests.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { ReadRequest, StoredBytes } from '../../storage/store.ts'

@@ -3,7 +3,7 @@
 import type { RequestOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
 import type { AclBindingFilter } from '../../security/acl-binding.ts'
-import { normalizeAclHost } from '../../security/rule-host.ts'
+import { normalizeAclHost } from '../../security/acl-host.ts'
 import type { Services } from '../services.ts'
 
 export const NO_AUTHORIZER_MESSAGE =

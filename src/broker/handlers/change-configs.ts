@@ -5,8 +5,8 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { actOnAuthorized } from './allowed.ts'
-import { alterConfigsAuthorizationError } from './config-rights.ts'
+import { actOnAuthorized } from './authorized-items.ts'
+import { alterConfigsAuthorizationError } from './config-authorization.ts'
 import { logConfigChange } from './log-change.ts'
 
 type Request = RequestOf<typeof alterConfigs>

@@ -2,7 +2,7 @@
 
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 
 const NO_OPERATIONS = 0
 

@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createDelegationToken } from '../../protocol/messages/create-delegation-token.ts'
 import { isSamePrincipal } from '../../security/delegation-token.ts'
 import { type Principal, principalText } from '../../security/principal.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import {

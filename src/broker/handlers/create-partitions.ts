@@ -4,12 +4,12 @@ import type { CreatePartitionsResult } from '../../controller/delete-topics.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createPartitions } from '../../protocol/messages/create-partitions.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { actOnAuthorized } from './allowed.ts'
-import { waitForPartitionsOpen } from './until-open.ts'
+import { actOnAuthorized } from './authorized-items.ts'
+import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
 type Request = RequestOf<typeof createPartitions>
 type Response = ResponseInputOf<typeof createPartitions>

@@ -8,12 +8,12 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createTopics } from '../../protocol/messages/create-topics.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { actOnAuthorized } from './allowed.ts'
-import { waitForPartitionsOpen } from './until-open.ts'
+import { actOnAuthorized } from './authorized-items.ts'
+import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
 type Request = RequestOf<typeof createTopics>
 type Response = ResponseInputOf<typeof createTopics>

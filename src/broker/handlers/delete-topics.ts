@@ -7,11 +7,11 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
-import { actOnAuthorized } from './allowed.ts'
+import { actOnAuthorized } from './authorized-items.ts'
 
 type Request = RequestOf<typeof deleteTopics>
 type Response = ResponseInputOf<typeof deleteTopics>

@@ -13,10 +13,10 @@ import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeConfigs } from '../../protocol/messages/describe-configs.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { configAuthorizationError } from './config-rights.ts'
+import { configAuthorizationError } from './config-authorization.ts'
 
 type Request = RequestOf<typeof describeConfigs>
 type Response = ResponseInputOf<typeof describeConfigs>

@@ -6,7 +6,7 @@ import type { describeDelegationToken } from '../../protocol/messages/describe-d
 import { withoutDenialLogging } from '../../security/authorizer.ts'
 import { isTokenOwnerOrRenewer, type DelegationToken } from '../../security/delegation-token.ts'
 import { type Principal, principalText } from '../../security/principal.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import { tokenRequestError, type TokenServices } from './delegation-tokens.ts'

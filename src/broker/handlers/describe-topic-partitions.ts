@@ -7,7 +7,7 @@ import type { describeTopicPartitions } from '../../protocol/messages/describe-t
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations } from '../../security/authorized-operations.ts'
 import { withoutDenialLogging } from '../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { describePartition } from './topic-description.ts'

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { recordBytesOf } from '../fetch/fetch-entry.ts'
 import { FetchOperation } from '../fetch/fetch-operation.ts'
 import type { FetchSource } from '../fetch/fetch-reader.ts'

@@ -7,11 +7,11 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
 import { truncateForAudit } from '../../security/audit.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { waitForPartitionsOpen } from './until-open.ts'
+import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
 type Request = RequestOf<typeof findCoordinator>
 type Response = ResponseInputOf<typeof findCoordinator>

@@ -4,7 +4,7 @@ import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { Requester } from '../../security/authorizer.ts'
-import { type AclOperation, AclResource } from '../../security/rights.ts'
+import { type AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { Services } from '../services.ts'
 
 type FinderServices = Pick<Services, 'partitions' | 'controller' | 'authorizer'>

@@ -14,12 +14,12 @@ import type {
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { actOnAuthorized } from './allowed.ts'
+import { actOnAuthorized } from './authorized-items.ts'
 import { isAudited, logChange } from './log-change.ts'
-import { NonMemberCommitTracker } from './outside-commits.ts'
+import { NonMemberCommitTracker } from './non-member-commits.ts'
 
 export type GroupServices = Pick<Services, 'authorizer' | 'controller' | 'groups' | 'env'>
 

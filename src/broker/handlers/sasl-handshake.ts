@@ -1,6 +1,6 @@
 // SaslHandshake: the client selects a SASL mechanism, and gets the list of enabled ones.
 
-import { SASL_MECHANISMS } from '../../base/config/login-configs.ts'
+import { SASL_MECHANISMS } from '../../base/config/authentication-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'

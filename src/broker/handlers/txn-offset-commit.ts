@@ -12,10 +12,10 @@ import {
 } from '../../groups/txn-offset-commit.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { actOnAuthorized } from './allowed.ts'
+import { actOnAuthorized } from './authorized-items.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { groupRequestContext } from './group-apis.ts'
 

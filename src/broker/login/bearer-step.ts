@@ -3,7 +3,7 @@
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { readBearerToken } from '../../security/sasl/bearer.ts'
 import { NO_TOKEN, type SaslStepResult } from './step.ts'
-import type { JwksCache } from './token-keys.ts'
+import type { JwksCache } from './jwks-cache.ts'
 
 interface BearerServices {
   readonly configs: (mechanism: 'OAUTHBEARER') => BrokerConfigs

@@ -4,7 +4,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerSaslConfigs } from '../../base/config/listener-configs.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { FailedLoginLog } from '../../security/audit.ts'
-import { JwksCache, type JwksCacheEnv } from './token-keys.ts'
+import { JwksCache, type JwksCacheEnv } from './jwks-cache.ts'
 
 export interface ListenerSasl {
   /** The listener's configs, including the overrides for `mechanism` if given. */

@@ -18,7 +18,7 @@ import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
 import { LoginGate } from './login-gate.ts'
 import { PasswordChecks } from './password-checks.ts'
-import { JwksCache } from './token-keys.ts'
+import { JwksCache } from './jwks-cache.ts'
 
 const MECHANISM = 'SCRAM-SHA-256'
 const KEYS = 'https://id/keys'

@@ -25,7 +25,7 @@ import { sleepFor } from '../../env/retry.ts'
 import { authenticateBearerToken } from './bearer-step.ts'
 import { decoyCredentialFor, type KnownUsers, type PasswordChecks } from './password-checks.ts'
 import { NO_TOKEN, type SaslSuccess, type SaslStepResult } from './step.ts'
-import type { JwksCache } from './token-keys.ts'
+import type { JwksCache } from './jwks-cache.ts'
 
 export type Mechanism = 'PLAIN' | 'OAUTHBEARER' | ScramMechanism
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { authenticatePlain, setPasswordChanges } from './logins.ts'
 import { rigFor } from './requests.ts'
 import { groupsDouble } from './rig.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
-import { kafkaAddresses, type ChaosCluster } from '../subject.ts'
+import { kafkaAddresses, type ChaosCluster } from '../chaos-cluster.ts'
 import { addressesOf } from './addresses.ts'
 
 test('addresses may be separated by spaces and may be IPv6', () => {

@@ -1,6 +1,6 @@
 // Helpers for bootstrap strings of the form `host:port,…`.
 
-import { parseAddresses, type Address } from '../../base/given-values.ts'
+import { parseAddresses, type Address } from '../../base/parse-options.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import { Cluster, type BootstrapOptions } from '../../client/cluster.ts'
 

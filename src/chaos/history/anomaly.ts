@@ -67,6 +67,6 @@ export interface AnomalyRecord {
 }
 
 /** Names an operation in anomaly messages, for example "poll of consumer-2 at 1234 ms". */
-export function describeHistoryOperation(op: HistoryOperation): string {
+export function operationText(op: HistoryOperation): string {
   return `${op.kind} of ${op.process} at ${op.invokedMs.toFixed(1)} ms`
 }

@@ -1,7 +1,7 @@
 // Checks for the remaining anomalies: a group that commits past unread records, a high watermark that moves back, batch bytes that
 // change, a deleted topic that reappears, and a producer id that is assigned twice.
 
-import { describeHistoryOperation, type Anomaly } from './anomaly.ts'
+import { operationText, type Anomaly } from './anomaly.ts'
 import type { HistoryFacts } from './facts.ts'
 import { historyPartitionName, type BatchBytesRead, type History } from './history.ts'
 
@@ -38,7 +38,7 @@ function groupSkips(facts: HistoryFacts): Anomaly[] {
       const from = Math.max(checkedTo.get(key) ?? 0, partition.mayBeTrimmedBelow(op.completed))
       for (let offset = partition.knownWithin(from, position.offset); offset !== undefined;) {
         if (!given.has(offset)) {
-          const text = `${describeHistoryOperation(op)} committed ${position.offset}, but no member received offset ${offset}`
+          const text = `${operationText(op)} committed ${position.offset}, but no member received offset ${offset}`
           found.push({ name: 'group-skip', where: `${op.group} on ${partition.name}`, text })
           break
         }
@@ -79,8 +79,8 @@ function highWatermarks(facts: HistoryFacts): Anomaly[] {
         at = inOrder[next]
       }
       if (floor === undefined || op.highWatermark >= floor.end) continue
-      const had = `${describeHistoryOperation(floor.op)} had already reached offset ${floor.end}`
-      const text = `${describeHistoryOperation(op)} received the high watermark ${op.highWatermark}; ${had}`
+      const had = `${operationText(floor.op)} had already reached offset ${floor.end}`
+      const text = `${operationText(op)} received the high watermark ${op.highWatermark}; ${had}`
       found.push({ name: 'high-watermark-back', where: partition.name, text })
     }
   }
@@ -97,7 +97,7 @@ function changedBytes(history: History): Anomaly[] {
       const before = known.get(key)
       if (before === undefined) known.set(key, { op, last, crc })
       else if (before.last !== last || before.crc !== crc) {
-        const when = `${describeHistoryOperation(before.op)}, then ${describeHistoryOperation(op)}`
+        const when = `${operationText(before.op)}, then ${operationText(op)}`
         const text = `the batch at offset ${offset} differs from the one that was served before (${when})`
         found.push({ name: 'changed-bytes', where: historyPartitionName(op), text })
       }
@@ -113,7 +113,7 @@ function resurrectedTopics(history: History): Anomaly[] {
     if (op.kind !== 'list' || op.stale === true) continue
     for (const gone of deletes) {
       if (gone.completed >= op.invoked || !op.topics.includes(gone.topic)) continue
-      const text = `the topic was deleted (${describeHistoryOperation(gone)}), but ${describeHistoryOperation(op)} lists it`
+      const text = `the topic was deleted (${operationText(gone)}), but ${operationText(op)} lists it`
       found.push({ name: 'topic-resurrected', where: gone.topic, text })
     }
   }
@@ -133,7 +133,7 @@ function reusedIdentities(facts: HistoryFacts): Anomaly[] {
     }
   }
   for (const op of facts.history) {
-    if (op.kind === 'identity') note(op.producerId, `${op.process} (${describeHistoryOperation(op)}, #${op.invoked})`)
+    if (op.kind === 'identity') note(op.producerId, `${op.process} (${operationText(op)}, #${op.invoked})`)
   }
   for (const partition of facts.partitions.values()) {
     for (const { value, producerId = -1 } of partition.final?.records ?? []) {

@@ -1,6 +1,6 @@
 // Checks read order: a consumer must receive every record of a partition from its position on, once and in order.
 
-import { describeHistoryOperation, type Anomaly } from './anomaly.ts'
+import { operationText, type Anomaly } from './anomaly.ts'
 import type { HistoryFacts, PartitionFacts } from './facts.ts'
 import { historyPartitionName, type Assign, type FinalRead, type Poll, type SeenRecord } from './history.ts'
 
@@ -56,12 +56,12 @@ function inside(partition: PartitionFacts, op: Poll | FinalRead, records: readon
   for (let i = 1; i < records.length; i++) {
     const [before, offset] = [records[i - 1]?.offset ?? -1, records[i]?.offset ?? -1]
     if (offset <= before) {
-      const text = `${describeHistoryOperation(op)} got offset ${before}, then ${offset}`
+      const text = `${operationText(op)} got offset ${before}, then ${offset}`
       found.push({ name: 'int-nonmonotonic-poll', where, text })
     }
     const skipped = partition.knownWithin(Math.max(before + 1, trimmed), offset)
     if (skipped === undefined) continue
-    const text = `${describeHistoryOperation(op)} got offset ${before}, then ${offset}, skipping the written offset ${skipped}`
+    const text = `${operationText(op)} got offset ${before}, then ${offset}, skipping the written offset ${skipped}`
     found.push({ name: 'int-poll-skip', where, text })
   }
   found.push(...untrimmed(partition, op, records))
@@ -71,14 +71,16 @@ function inside(partition: PartitionFacts, op: Poll | FinalRead, records: readon
 function across(partition: PartitionFacts, op: Poll, first: number, place: Place): Anomaly[] {
   const where = partition.name
   if (first < place.next) {
-    const text = `${describeHistoryOperation(op)} got offset ${first} although after the ${describeHistoryOperation(place.poll)} its position was ${place.next}`
+    const text =
+      `${operationText(op)} got offset ${first} ` +
+      `although after the ${operationText(place.poll)} its position was ${place.next}`
     return [{ name: 'nonmonotonic-poll', where, text }]
   }
   const from = Math.max(place.next, partition.mayBeTrimmedBelow(op.completed))
   const skipped = partition.knownWithin(from, first)
   if (skipped === undefined) return []
-  const stood = `after the ${describeHistoryOperation(place.poll)} its position was ${place.next}`
-  const text = `${describeHistoryOperation(op)} got offset ${first}, skipping the written offset ${skipped}; ${stood}`
+  const stood = `after the ${operationText(place.poll)} its position was ${place.next}`
+  const text = `${operationText(op)} got offset ${first}, skipping the written offset ${skipped}; ${stood}`
   return [{ name: 'poll-skip', where, text }]
 }
 
@@ -88,7 +90,7 @@ function untrimmed(partition: PartitionFacts, op: Poll | FinalRead, records: rea
   const gone = partition.mustBeTrimmedBelow(op.invoked)
   const back = records.find(({ offset }) => offset < gone)
   if (back === undefined) return []
-  const text = `records below ${gone} were deleted, but ${back.value} was read at ${back.offset} (${describeHistoryOperation(op)})`
+  const text = `records below ${gone} were deleted, but ${back.value} was read at ${back.offset} (${operationText(op)})`
   return [{ name: 'untrimmed', where: partition.name, text }]
 }
 

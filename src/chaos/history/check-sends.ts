@@ -1,6 +1,6 @@
 // Checks write order: records that one process sent to one partition must appear in the log in the order they were sent.
 
-import { describeHistoryOperation, type Anomaly } from './anomaly.ts'
+import { operationText, type Anomaly } from './anomaly.ts'
 import { historyPartitionName, type History, type Produce } from './history.ts'
 
 export function checkSends(history: History): Anomaly[] {
@@ -33,7 +33,7 @@ function insideOne(op: Produce): Anomaly[] {
   for (const [where, list] of offsets(op)) {
     const at = list.findIndex((offset, i) => i > 0 && offset <= (list[i - 1] ?? -1))
     if (at < 0) continue
-    const text = `${describeHistoryOperation(op)} sent records in order, but they are at offsets ${list[at - 1]}, then ${list[at]}`
+    const text = `${operationText(op)} sent records in order, but they are at offsets ${list[at - 1]}, then ${list[at]}`
     found.push({ name: 'int-nonmonotonic-send', where, text })
   }
   return found
@@ -52,7 +52,7 @@ function between(ops: readonly Produce[]): Anomaly[] {
       const before = earlier.get(where) ?? []
       const clash = before.find((e) => e.last >= extent.first && (op.ordered || e.op.completed < op.invoked))
       if (clash !== undefined) {
-        const text = `${describeHistoryOperation(clash.op)} went to offset ${clash.last}, the later ${describeHistoryOperation(op)} to ${extent.first}`
+        const text = `${operationText(clash.op)} went to offset ${clash.last}, the later ${operationText(op)} to ${extent.first}`
         found.push({ name: 'nonmonotonic-send', where, text })
       }
       earlier.set(where, kept(before, { op, last: extent.last }))

@@ -1,6 +1,6 @@
 // Checks writes against reads: each acknowledged record must be present exactly once, at one offset and unchanged.
 
-import { describeHistoryOperation, type Anomaly, type AnomalyRecord } from './anomaly.ts'
+import { operationText, type Anomaly, type AnomalyRecord } from './anomaly.ts'
 import type { HistoryFacts, PartitionFacts, ReadEntry, ProducedEntry } from './facts.ts'
 
 export function checkWrites(facts: HistoryFacts): Anomaly[] {
@@ -31,7 +31,7 @@ function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
     if (offset < trimmed && (offset >= 0 || trimmed > 0)) continue
     const lost = offset >= 0 && offset <= highest
     const place = offset < 0 ? 'without an offset' : `at offset ${offset}`
-    const text = `${value} was acknowledged ${place} (${describeHistoryOperation(sent.op)}), ${
+    const text = `${value} was acknowledged ${place} (${operationText(sent.op)}), ${
       lost ? `but is missing, although the log was read up to offset ${highest}` : 'but was never read'
     }`
     const records = [recordAt(partition, offset, value)]
@@ -53,7 +53,7 @@ function vanished(partition: PartitionFacts): Anomaly[] {
     if (there.get(offset) === value) continue
     reported.add(offset)
     const now = there.get(offset) ?? 'nothing'
-    const text = `${value} was read at offset ${offset} (${describeHistoryOperation(op)}); the final read found ${now} at that offset`
+    const text = `${value} was read at offset ${offset} (${operationText(op)}); the final read found ${now} at that offset`
     const records = [recordAt(partition, offset, value)]
     found.push({ name: 'vanished', where: partition.name, text, records })
   }
@@ -77,7 +77,7 @@ function places(partition: PartitionFacts): Anomaly[] {
   for (const [value, offsets] of offsetsOf) {
     const sent = partition.sent.get(value)
     if (offsets.size < 2 || sent === undefined || !sent.op.idempotent) continue
-    const text = `${value}, sent once by an idempotent producer (${describeHistoryOperation(sent.op)}), is at offsets ${listed(offsets)}`
+    const text = `${value}, sent once by an idempotent producer (${operationText(sent.op)}), is at offsets ${listed(offsets)}`
     const records = [...offsets].map((offset) => recordAt(partition, offset, value))
     found.push({ name: 'duplicate', where: partition.name, text, records })
   }
@@ -105,18 +105,18 @@ function contents(partition: PartitionFacts): Anomaly[] {
 
 function wrongContent(partition: PartitionFacts, { op, record }: ReadEntry): Anomaly | undefined {
   const where = partition.name
-  const what = `${record.value} at offset ${record.offset} (${describeHistoryOperation(op)})`
+  const what = `${record.value} at offset ${record.offset} (${operationText(op)})`
   const sent = partition.sent.get(record.value)
   const records = [recordAt(partition, record.offset, record.value)]
   if (sent === undefined) {
     return { name: 'phantom', where, text: `${what} was never produced`, records }
   }
   if (sent.record.outcome === 'fail') {
-    const text = `${what} was reported to its producer as rejected (${describeHistoryOperation(sent.op)})`
+    const text = `${what} was reported to its producer as rejected (${operationText(sent.op)})`
     return { name: 'aborted-read', where, text, records }
   }
   if (record.crc !== undefined && sent.record.crc !== undefined && record.crc !== sent.record.crc) {
-    const text = `${what} differs from what was produced (${describeHistoryOperation(sent.op)})`
+    const text = `${what} differs from what was produced (${operationText(sent.op)})`
     return { name: 'corrupted', where, text, records }
   }
   return undefined

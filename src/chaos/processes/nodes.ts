@@ -5,7 +5,7 @@ import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import type { NetAddress } from '../../env/network.ts'
 import { ChronikServer, type ServerOptions } from './server.ts'
-import { waitUntilSettled } from './over.ts'
+import { waitUntilSettled } from './settled.ts'
 import { RaftLinkProxies } from './links.ts'
 
 export interface ProcessesOptions {

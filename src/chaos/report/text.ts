@@ -4,7 +4,7 @@ import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { binned, distributionOf, sparkline } from './distribution.ts'
 import { aligned, truncateToWidth, paintWith, printable, wrapped, type Paint } from './terminal-text.ts'
 import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, formatThousands, formatPreciseDuration, formatRoughDuration, formatCompactNumber } from './words.ts'
+import { count, formatThousands, formatSpan, formatRoughDuration, formatCompactNumber } from './words.ts'
 
 export interface TextOptions {
   readonly colour: boolean
@@ -77,8 +77,8 @@ function phaseRow(phase: Phase, say: (value: number) => string): string[] {
   return [
     printable(name),
     ...[attempted, acknowledged, failed, indeterminate].map(say),
-    ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(formatPreciseDuration)),
-    formatPreciseDuration(unavailableMs),
+    ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(formatSpan)),
+    formatSpan(unavailableMs),
   ]
 }
 
@@ -118,7 +118,7 @@ function ofFailovers({ failovers }: ChaosReport, width: number, paint: Paint): s
     ...measured.map(({ kind, distribution: { count: often, median, p90, max } }) => [
       failoverKinds[kind],
       formatThousands(often),
-      ...[median, p90, max].map(formatPreciseDuration),
+      ...[median, p90, max].map(formatSpan),
     ]),
   ])
   const [head = '', ...lines] = rows

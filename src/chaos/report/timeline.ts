@@ -18,7 +18,7 @@ import {
 } from './plot.ts'
 import { faultBands, faultLabels } from './timeline-faults.ts'
 import { lanes } from './timeline-lanes.ts'
-import { formatPreciseDuration, formatCompactNumber } from './words.ts'
+import { formatSpan, formatCompactNumber } from './words.ts'
 
 const titleHeight = 22
 const gap = 16
@@ -61,7 +61,7 @@ function described({ durationMs, faults, phases }: ChaosReport): string {
   const told = faults.slice(0, 12).map(({ text, fromMs }) => `${text} at ${formatElapsed(fromMs)}`)
   const more = faults.length > 12 ? ` and ${faults.length - 12} more` : ''
   const during = faults.length === 0 ? 'No faults.' : `Faults: ${told.join(', ')}${more}.`
-  return `Timeline of ${formatPreciseDuration(durationMs)}. ${during} Longest time without an acknowledgement: ${formatPreciseDuration(longest)}.`
+  return `Timeline of ${formatSpan(durationMs)}. ${during} Longest time without an acknowledgement: ${formatSpan(longest)}.`
 }
 
 /** The average number of records that a slice needs to show more than noise. */

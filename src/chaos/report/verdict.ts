@@ -4,7 +4,7 @@
 import type { Findings, Totals, ChaosVerdict } from '../report-data.ts'
 import { anomalySentences, headlineOfAnomalies } from './verdict-anomalies.ts'
 import { describeInjectedFaults } from './fault-words.ts'
-import { count, formatThousands, joinWithAnd, formatPreciseDuration } from './words.ts'
+import { count, formatThousands, joinWithAnd, formatSpan } from './words.ts'
 
 export function chaosVerdict(findings: Findings): ChaosVerdict {
   const failure = failureOf(findings)
@@ -27,7 +27,7 @@ function goodHeadline({ failovers, pipeline }: Findings): string {
   if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
   if (behind.length === 0) return 'Nothing was lost.'
-  const most = formatPreciseDuration(Math.max(...behind.map(({ ms }) => ms)))
+  const most = formatSpan(Math.max(...behind.map(({ ms }) => ms)))
   return `Everything was restored except the records of the last ${most}.`
 }
 

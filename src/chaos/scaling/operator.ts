@@ -8,11 +8,11 @@ import type { Cluster } from '../../client/cluster.ts'
 import { withClusterAt } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'
 import type { ChaosOptions } from '../options.ts'
-import type { LocalChaosCluster } from '../own-cluster.ts'
+import type { LocalChaosCluster } from '../local-cluster.ts'
 import { CommandProcess } from '../processes/command-process.ts'
 import { count } from '../report/words.ts'
 import { NotRecovered, type ScenarioStageParts } from '../stage.ts'
-import { kafkaAddresses } from '../subject.ts'
+import { kafkaAddresses } from '../chaos-cluster.ts'
 
 const WAIT = ['--wait-seconds', '120']
 

@@ -3,7 +3,7 @@
 import { BACKUP_LAG_MS_MAX } from '../disaster/disaster.ts'
 import type { Expectation } from '../expectations.ts'
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
-import { formatPreciseDuration } from '../report/words.ts'
+import { formatSpan } from '../report/words.ts'
 import type { Scenario } from '../scenario.ts'
 
 export const disaster: Scenario = {
@@ -33,8 +33,6 @@ function closeBehind(behindMs: () => number): Expectation {
   return {
     text: `The backup contains everything except the last ${BACKUP_LAG_MS_MAX / 1000} s.`,
     judge: () =>
-      behindMs() <= BACKUP_LAG_MS_MAX
-        ? undefined
-        : `The backup was missing the last ${formatPreciseDuration(behindMs())}.`,
+      behindMs() <= BACKUP_LAG_MS_MAX ? undefined : `The backup was missing the last ${formatSpan(behindMs())}.`,
   }
 }

@@ -2,7 +2,7 @@
 // Repairs also come in random order. The seed determines everything.
 
 import type { Prng } from '../../env/sim/prng.ts'
-import type { NodeFaultName } from '../breakages.ts'
+import type { NodeFaultName } from '../node-faults.ts'
 import { everythingAcknowledged, writesContinue, writesMayStall } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 import type { ScenarioStage } from '../stage.ts'

@@ -6,9 +6,9 @@ import { nodeEnv } from '../../env/node/node-env.ts'
 import type { SecretSealer } from '../../security/sealed.ts'
 import type { AdminCliContext } from '../connect/admin-client.ts'
 import type { BackupStoreOptions, StoreCliContext } from './backup-store.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { absolutePath } from '../paths.ts'
-import { realCliContext } from '../real-data-world.ts'
+import { realCliContext } from '../real-cli-context.ts'
 import { BACKUP_KEY, readSecret } from '../options/secret.ts'
 
 export type BackupCliContext = CliContext & AdminCliContext & StoreCliContext

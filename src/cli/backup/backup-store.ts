@@ -11,7 +11,7 @@ import { openObjectStore } from '../../objects/open-object-store.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
 import { CONFIG_ENVIRONMENT } from '../options/options.ts'
 import { readConfigFile } from '../options/file.ts'
-import { mergeSettings } from '../options/gather.ts'
+import { mergeSettings } from '../options/merge-settings.ts'
 import { absolutePath } from '../paths.ts'
 
 const STORE = 'chronik.object.store'

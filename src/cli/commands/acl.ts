@@ -15,13 +15,13 @@ import {
 } from '../../security/acl-binding.ts'
 import { ANY_ACL } from '../../security/acl-index.ts'
 import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { plural } from '../terminal/amounts.ts'
 import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
-import { realCliContext } from '../real-data-world.ts'
+import { realCliContext } from '../real-cli-context.ts'
 import {
   checkNewAcls,
   resourcePatternOf,

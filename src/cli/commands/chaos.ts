@@ -1,10 +1,10 @@
 // `chronik chaos`: injects faults into a cluster of real processes while producing, and reports whether any record was lost.
 
 import { Command } from 'commander'
-import { bootstrapServerAlias } from '../kafka-spellings.ts'
+import { bootstrapServerAlias } from '../kafka-option-aliases.ts'
 import { usageError } from '../../base/failure.ts'
-import { parseChaosOptions, type ChaosArguments } from '../../chaos/asked.ts'
-import { runChaosCommand } from '../../chaos/perform.ts'
+import { parseChaosOptions, type ChaosArguments } from '../../chaos/parse-options.ts'
+import { runChaosCommand } from '../../chaos/run-command.ts'
 import { scenarios } from '../../chaos/scenarios.ts'
 
 const scenarioLines = scenarios.map(({ name, what }) => `  ${name.padEnd(14)} ${what}`).join('\n')

@@ -10,7 +10,7 @@ import {
   type AdminCliContext,
   addAdminConnectionOptions,
 } from '../connect/admin-client.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import { partitionNamesText } from '../start/draining.ts'
 import { Failure } from '../../base/failure.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'

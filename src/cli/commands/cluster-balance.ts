@@ -10,7 +10,7 @@ import {
   ReassignmentWatcher,
   type ReassignmentCommandOptions,
   addReassignmentOptions,
-} from '../scaling/moving.ts'
+} from '../scaling/reassignment-watcher.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 const helpEnd = `

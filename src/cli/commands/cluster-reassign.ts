@@ -3,7 +3,7 @@
 import { Command } from 'commander'
 import type { PartitionFilter } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import { AdminClient, type AdminCliContext, addAdminConnectionOptions } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { progressText, reassignmentsText, throttleText } from '../scaling/moves-text.ts'
@@ -13,7 +13,7 @@ import {
   ReassignmentWatcher,
   type ReassignmentCommandOptions,
   addReassignmentOptions,
-} from '../scaling/moving.ts'
+} from '../scaling/reassignment-watcher.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 export function clusterReassignCommand(world: () => AdminCliContext): Command {

@@ -5,7 +5,7 @@ import { Command } from 'commander'
 import type { ClusterStatus } from '../../admin/cluster-status.ts'
 import type { RemovalReport } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import {
   AdminClient,
   type AdminCliContext,
@@ -21,7 +21,7 @@ import {
   ReassignmentWatcher,
   type ReassignmentCommandOptions,
   addReassignmentOptions,
-} from '../scaling/moving.ts'
+} from '../scaling/reassignment-watcher.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 interface RemoveGiven extends ReassignmentCommandOptions {

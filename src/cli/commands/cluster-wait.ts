@@ -10,7 +10,7 @@ import {
   addAdminConnectionOptions,
 } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import { parsePositiveNumber } from '../../base/given-values.ts'
+import { parsePositiveNumber } from '../../base/parse-options.ts'
 import { partitionNamesText } from '../start/draining.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'

@@ -9,11 +9,11 @@ import {
   addAdminConnectionOptions,
 } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import { parsePositiveNumber, parseWholeNumber } from '../../base/given-values.ts'
+import { parsePositiveNumber, parseWholeNumber } from '../../base/parse-options.ts'
 import { clusterText, partitionsText } from '../notes/cluster-text.ts'
 import { drainTargetOf, partitionNamesText, waitUntilDrained } from '../start/draining.ts'
 import { Failure } from '../../base/failure.ts'
-import { realAdminCliContext } from '../real-admin-world.ts'
+import { realAdminCliContext } from '../real-admin-context.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { acceptLossSubcommand } from './cluster-accept-loss.ts'
 import { clusterBalanceCommand } from './cluster-balance.ts'

@@ -7,10 +7,10 @@ import { NodeDisk } from '../../env/node/node-disk.ts'
 import { withCluster } from '../connect/cluster-access.ts'
 import type { CommandEntry } from '../commands.ts'
 import { completions, type CompletionNameLookup, COMPLETION_SCRIPTS } from '../completion.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { Failure } from '../../base/failure.ts'
 import { readProfiles } from '../connect/profiles.ts'
-import { realCliContext } from '../real-data-world.ts'
+import { realCliContext } from '../real-cli-context.ts'
 
 const helpEnd = `
 Completes commands and options, and the names of topics and groups, which it fetches from the cluster.

@@ -17,7 +17,7 @@ import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { isGone } from '../../env/node/testing/process-state.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import type { DevNodeReport } from '../dev/dev-cluster.ts'
-import type { DevCliContext } from '../dev/dev-world.ts'
+import type { DevCliContext } from '../dev/dev-context.ts'
 
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { runOneCommand } from '../testing/run-one.ts'

@@ -19,9 +19,9 @@ import {
   dumpTimeIndex,
 } from '../../storage/dump.ts'
 import { readWholeFile } from '../../storage/files.ts'
-import type { Output } from '../data-world.ts'
+import type { Output } from '../cli-context.ts'
 import { Failure } from '../../base/failure.ts'
-import { realCliContext } from '../real-data-world.ts'
+import { realCliContext } from '../real-cli-context.ts'
 import { jsonFromRecord } from '../record-text.ts'
 
 /** The command's I/O dependencies, which tests replace. */

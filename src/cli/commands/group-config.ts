@@ -11,9 +11,9 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { groupConfigNotes } from '../notes/group-config-notes.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 

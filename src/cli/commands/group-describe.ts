@@ -18,9 +18,9 @@ import { findShareOffsets, type SharePartitionProgress } from '../../client/shar
 import { findLsoBlockedPartitions } from '../../client/transactions/held-partitions.ts'
 import { plural } from '../terminal/amounts.ts'
 import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { openTransactionNote } from '../notes/open-transaction-note.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { type Cell, textTable } from '../terminal/text-table.ts'
 

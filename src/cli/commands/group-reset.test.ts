@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { addAcls, removeAcls } from '../../client/admin/acls.ts'
-import { AclOperation, AclResource } from '../../security/rights.ts'
+import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
 

@@ -14,7 +14,7 @@ import type { TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import {
   type KafkaConnectionOptions,
   collectRepeatedOption,
@@ -22,10 +22,10 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 

@@ -7,7 +7,7 @@ import type { ProducerOptions } from '../../client/producer/producer-options.ts'
 import { CODECS, type Codec } from '../../records/codecs.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RepeatableInput } from '../../env/node/repeatable-input.ts'
-import { parsePositiveNumber, parseWholeNumber } from '../../base/given-values.ts'
+import { parsePositiveNumber, parseWholeNumber } from '../../base/parse-options.ts'
 import { addHttpOptions } from '../connect/admin-client.ts'
 import {
   parseNameValueOption,
@@ -16,12 +16,12 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { formatOption, type FormatOptions, separatorOf } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
-import { realCliContext } from '../real-data-world.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { realCliContext } from '../real-cli-context.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { produceInTransaction, TRANSACTIONAL_ID_PREFIX, type TransactionPlan } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'

@@ -2,9 +2,9 @@
 
 import { Command } from 'commander'
 import { NodeDisk } from '../../env/node/node-disk.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { EXAMPLE_PROFILE, profilesPath, type ProfileCliContext, readProfiles } from '../connect/profiles.ts'
-import { realCliContext } from '../real-data-world.ts'
+import { realCliContext } from '../real-cli-context.ts'
 import { textTable } from '../terminal/text-table.ts'
 
 type World = ProfileCliContext & Pick<CliContext, 'output' | 'say'>

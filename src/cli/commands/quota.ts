@@ -7,8 +7,8 @@ import { alterQuotas, type ListedQuotas, listQuotas } from '../../client/admin/q
 import { type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
 import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { CliContext } from '../data-world.ts'
-import { realCliContext } from '../real-data-world.ts'
+import type { CliContext } from '../cli-context.ts'
+import { realCliContext } from '../real-cli-context.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 

@@ -3,7 +3,7 @@
 import { Command } from 'commander'
 import type { OpenBackup } from '../../backup/open-backup.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { RESTORED_FROM, RESTORING, type RestoreTopicSelection } from '../../restore/chosen-topics.ts'
 import { isDamagedCopy, type RestoreFailure } from '../../restore/restore-failures.ts'

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import {
   type AdminConnectionOptions,
   type AdminCliContext,
@@ -10,8 +10,8 @@ import {
 } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { CliContext } from '../data-world.ts'
-import { realAdminCliContext } from '../real-admin-world.ts'
+import type { CliContext } from '../cli-context.ts'
+import { realAdminCliContext } from '../real-admin-context.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import {
   type ForeignRegistry,

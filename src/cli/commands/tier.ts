@@ -12,7 +12,7 @@ import {
   addAdminConnectionOptions,
 } from '../connect/admin-client.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import { realAdminCliContext } from '../real-admin-world.ts'
+import { realAdminCliContext } from '../real-admin-context.ts'
 
 export function command(world: () => AdminCliContext = realAdminCliContext): Command {
   return new Command('tier')

@@ -10,9 +10,9 @@ import { findOffsets, clientPartitionKey, type TopicPartition } from '../../clie
 import { findLsoBlockedPartitions, type LsoBlockedPartition } from '../../client/transactions/held-partitions.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { openTransactionNote } from '../notes/open-transaction-note.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 

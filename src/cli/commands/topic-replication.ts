@@ -10,7 +10,7 @@ import { describeMachines } from '../../client/admin/machines.ts'
 import { retrying } from '../../client/retrying.ts'
 import { planReplicationFactor, type ReplicaChange } from '../../controller/balance/replica-choice.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { ProgressReport } from '../scaling/progress-report.ts'
 import { sleepFor } from '../../env/retry.ts'
 

@@ -7,7 +7,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets, lagBehind, type TopicPartition } from '../../client/partition-offsets.ts'
 import { formatLocalTime, localOffsetMs } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import {
   type KafkaConnectionOptions,
   collectRepeatedOption,
@@ -16,9 +16,9 @@ import {
 } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { type ConsumePosition, parseConsumePosition, resolveStartPositions } from '../consume/consume-plan.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 

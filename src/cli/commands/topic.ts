@@ -5,7 +5,7 @@ import { alterConfig } from '../../client/admin/configs.ts'
 import { createTopic, deleteTopic, growTopic, listTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import {
   parseNameValueOption,
   type KafkaConnectionOptions,
@@ -14,13 +14,13 @@ import {
   withCluster,
 } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
-import { realCliContext } from '../real-data-world.ts'
+import { realCliContext } from '../real-cli-context.ts'
 import { plural } from '../terminal/amounts.ts'
 import { textTable } from '../terminal/text-table.ts'
 import { describeTopicCommand } from './topic-describe.ts'
-import { addTopicOrGroupArgument } from '../kafka-spellings.ts'
+import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { changeReplicationFactor } from './topic-replication.ts'
 import { topicTrimCommand } from './topic-trim.ts'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { addAcls } from '../../client/admin/acls.ts'
 import { type AclBinding, PatternType, Permission } from '../../security/acl-binding.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
 

@@ -21,8 +21,8 @@ import {
   LOGIN_HINT,
   TIMEOUT_DEFAULT_S,
 } from './admin-credentials.ts'
-import { type Address, parseAddress } from '../../base/given-values.ts'
-import type { CliContext } from '../data-world.ts'
+import { type Address, parseAddress } from '../../base/parse-options.ts'
+import type { CliContext } from '../cli-context.ts'
 import { Failure } from '../../base/failure.ts'
 import type { SecretReader } from '../options/secret.ts'
 import { retry, type RetryLoop } from '../../env/retry.ts'

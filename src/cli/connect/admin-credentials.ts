@@ -1,7 +1,7 @@
 // How commands authenticate to the HTTP API: with the nodes' bearer token, or with the truststore, certificate, user and password
 // that `--command-config` also sets for the Kafka protocol.
 
-import { type Address, parseAddresses, parsePositiveNumber } from '../../base/given-values.ts'
+import { type Address, parseAddresses, parsePositiveNumber } from '../../base/parse-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { PasswordLogin } from '../../client/login.ts'

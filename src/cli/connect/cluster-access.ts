@@ -2,7 +2,7 @@
 // request errors to the user.
 
 import type { Command } from 'commander'
-import { parsePositiveNumber, type Address, parseAddresses } from '../../base/given-values.ts'
+import { parsePositiveNumber, type Address, parseAddresses } from '../../base/parse-options.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
@@ -10,10 +10,10 @@ import { parsePointInTime } from '../../base/point-in-time.ts'
 import { localOffsetMs } from '../../env/node/dates.ts'
 import { BOOTSTRAP_ENVIRONMENT, COMMAND_CONFIG_ENVIRONMENT } from './access-variables.ts'
 import { type CommandConfig, readCommandConfig } from './command-config.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
 import { explainClientError } from './cluster-errors.ts'
-import { bootstrapServerAlias } from '../kafka-spellings.ts'
+import { bootstrapServerAlias } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 const DEFAULT_BOOTSTRAP = '127.0.0.1:9092'

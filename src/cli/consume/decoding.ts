@@ -5,7 +5,7 @@ import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { type DecodedParts, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { ConsumeOptions } from './consume-plan.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { RecordSchemas } from '../schema/record-schemas.ts'
 

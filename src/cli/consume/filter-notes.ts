@@ -1,7 +1,7 @@
 // Prints the warnings about records that `--where` could not test: at the end, and once earlier when following a topic indefinitely.
 
 import type { ConsumePlan } from './consume-plan.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 
 const FIRST_NOTE_MS = 2000
 

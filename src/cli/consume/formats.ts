@@ -6,7 +6,7 @@ import { formatsOfSize } from '../../base/primitive-formats.ts'
 import { hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 
 const WARNINGS_MAX = 10

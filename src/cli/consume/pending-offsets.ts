@@ -4,7 +4,7 @@
 import { Failure } from '../../base/failure.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { ConsumePlan } from './consume-plan.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 
 /** Shorter waits are not reported, because a live application's transaction ends within this time. */
 const SILENT_MS = 1000

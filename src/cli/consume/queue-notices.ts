@@ -6,7 +6,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, type SharePartitionProgress } from '../../client/share/admin-share-offsets.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 
 export interface QueueNoticeOptions {
   readonly world: Pick<CliContext, 'say'>

@@ -12,7 +12,7 @@ import type { RunningJob } from '../../env/node/run-job.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { ConsumePlan, SharePlan } from './consume-plan.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { type QueueNoticeOptions, QueueNotices } from './queue-notices.ts'
 

@@ -9,7 +9,7 @@ import { displayPath } from '../paths.ts'
 import { shellWord } from '../terminal/shell-words.ts'
 import { VERSION } from '../../base/version.ts'
 import type { DevCluster } from './dev-cluster.ts'
-import type { DevCliContext } from './dev-world.ts'
+import type { DevCliContext } from './dev-context.ts'
 import { bootstrapOf } from './layout.ts'
 
 export const DEFAULT_DEV_DIRECTORY = 'chronik-dev'

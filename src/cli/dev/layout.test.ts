@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
-import { mergeSettings } from '../options/gather.ts'
+import { mergeSettings } from '../options/merge-settings.ts'
 import { startOptions } from '../options/start.ts'
 import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
 

@@ -3,7 +3,7 @@
 import { hostPort } from '../../base/hosts.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
-import type { Address } from '../../base/given-values.ts'
+import type { Address } from '../../base/parse-options.ts'
 import { settings } from '../options/options.ts'
 
 export interface LayoutOptions {

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { parseAddresses } from '../../base/given-values.ts'
+import { parseAddresses } from '../../base/parse-options.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { listTopics } from '../../client/admin/topics.ts'

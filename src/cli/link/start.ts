@@ -12,7 +12,7 @@ import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
 import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
-import { parseRate } from '../scaling/moving.ts'
+import { parseRate } from '../scaling/reassignment-watcher.ts'
 import { KIND_OF_PART, metadataParts, partFailure, type SyncedPart, syncMetadataPart } from './metadata.ts'
 import {
   isPartCopied,

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { parsePositiveNumber } from '../../base/given-values.ts'
+import { parsePositiveNumber } from '../../base/parse-options.ts'
 import {
   isLinkReportLive,
   type LinkProblem,

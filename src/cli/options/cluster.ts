@@ -2,8 +2,8 @@
 
 import type { ClusterPeer } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
-import type { MergedSettings, SettingValue } from './gather.ts'
-import { parseAddress } from '../../base/given-values.ts'
+import type { MergedSettings, SettingValue } from './merge-settings.ts'
+import { parseAddress } from '../../base/parse-options.ts'
 import type { StartCluster } from './start.ts'
 
 export const RAFT_PORT = 9192

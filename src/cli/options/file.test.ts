@@ -8,7 +8,7 @@ import { nodeEnv } from '../../env/node/node-env.ts'
 import { Failure } from '../../base/failure.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { type ConfigFile, readConfigFile } from './file.ts'
-import { mergeSettings } from './gather.ts'
+import { mergeSettings } from './merge-settings.ts'
 import { type StartOptions, startOptions } from './start.ts'
 
 const folder = temporaryFolder('file')

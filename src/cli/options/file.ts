@@ -3,7 +3,7 @@
 import type { Disk } from '../../env/disk.ts'
 import { usageError } from '../../base/failure.ts'
 import { translateServerProperties } from './kafka-file.ts'
-import type { SettingSources } from './gather.ts'
+import type { SettingSources } from './merge-settings.ts'
 import { parseProperties } from './properties.ts'
 
 export type ConfigFile = NonNullable<SettingSources['file']> & {

@@ -2,7 +2,7 @@
 
 import { isWildcardAddress } from '../../base/hosts.ts'
 import { usageError } from '../../base/failure.ts'
-import { type Address, splitAddress } from '../../base/given-values.ts'
+import { type Address, splitAddress } from '../../base/parse-options.ts'
 import {
   SECURITY_PROTOCOLS,
   type SecurityProtocol,
@@ -10,7 +10,7 @@ import {
   securityProtocolOf,
 } from '../../security/security-protocol.ts'
 import { advertisedListenerRequiredText } from '../start/container.ts'
-import type { SettingValue } from './gather.ts'
+import type { SettingValue } from './merge-settings.ts'
 
 export interface Listener extends Address {
   readonly name: string

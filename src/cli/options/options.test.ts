@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { parse } from 'smol-toml'
 import { Failure } from '../../base/failure.ts'
-import { mergeSettings, type SettingSources } from './gather.ts'
+import { mergeSettings, type SettingSources } from './merge-settings.ts'
 import { startOptions } from './start.ts'
 import { settings } from './options.ts'
 

@@ -1,13 +1,13 @@
 // `chronik produce --schema`: encodes the JSON or CSV of keys and values with registered schemas, and puts the schema id before them.
 
 import { Failure, usageError } from '../../base/failure.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import type { RecordInput, RecordResult } from '../../schemas/records/batches.ts'
 import { isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { InputEncoder, InputFormat } from './record-input.ts'
 import type { InputRecord } from '../record-text.ts'
 import { RecordSchemas, type SubjectSchema } from '../schema/record-schemas.ts'

@@ -9,7 +9,7 @@ import { untilMarkersWritten } from '../../client/transactions/open-transactions
 import { TransactionError } from '../../client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { InputFormat } from './record-input.ts'
 import { InputSender } from './input-sender.ts'
 

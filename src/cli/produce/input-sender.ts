@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.ts'
 import { type ProducedRecordMetadata, ProduceError } from '../../client/producer/produce-batch.ts'
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { type InputFormat, inputRecords } from './record-input.ts'
 import type { InputNoteSink } from './table-records.ts'
 

@@ -1,6 +1,6 @@
 // Shows the progress of a long wait: in one line that is overwritten on a terminal, and in an occasional line elsewhere.
 
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 
 type World = Pick<CliContext, 'env' | 'say'> & Partial<Pick<CliContext, 'progress'>>
 

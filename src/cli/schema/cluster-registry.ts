@@ -5,7 +5,7 @@ import { callHttp } from '../../env/node/http-client.ts'
 import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import { type KafkaConnectionOptions, commandConfigOf, resolveBootstrapServers } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { RegistryClient } from './registry-client.ts'
 
 /** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */

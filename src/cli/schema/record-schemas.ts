@@ -10,7 +10,7 @@ import type { ReferencedSchema, SchemaSource } from '../../schemas/schema.ts'
 import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { registryOfCluster } from './cluster-registry.ts'
 import { type RegistryClient, type SchemaJson, subjectSegment } from './registry-client.ts'
 

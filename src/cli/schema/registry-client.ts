@@ -1,7 +1,7 @@
 // A client of a schema registry's REST API: this cluster's, or another one that is being imported.
 
 import { Failure, usageError } from '../../base/failure.ts'
-import type { Address } from '../../base/given-values.ts'
+import type { Address } from '../../base/parse-options.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import type { ClientEnv } from '../../client/client-env.ts'

@@ -2,9 +2,9 @@
 
 import { type Command, Option } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
-import { parseWholeNumber } from '../../base/given-values.ts'
+import { parseWholeNumber } from '../../base/parse-options.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { textOfFile } from '../text-encoding.ts'
 import type { ReferenceJson, RegistryClient, SchemaJson } from './registry-client.ts'
 

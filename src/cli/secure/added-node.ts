@@ -2,7 +2,7 @@
 // existing nodes in the directory.
 
 import { Failure, usageError } from '../../base/failure.ts'
-import { type Address, parseAddress } from '../../base/given-values.ts'
+import { type Address, parseAddress } from '../../base/parse-options.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { isSameAddress } from '../../peers/membership/member-list.ts'
 import { writePrivateFile } from '../../env/node/private-file.ts'
@@ -10,7 +10,7 @@ import { randomText } from '../../env/node/random-text.ts'
 import { parsePeers } from '../options/cluster.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readConfigFile } from '../options/file.ts'
-import { mergeSettings } from '../options/gather.ts'
+import { mergeSettings } from '../options/merge-settings.ts'
 import {
   ADMIN_USER,
   CONFIG_FILE,

@@ -1,7 +1,7 @@
 // The configuration of a node with TLS, SASL authentication and ACLs.
 
 import { hostPort, isLoopback } from '../../base/hosts.ts'
-import type { Address } from '../../base/given-values.ts'
+import type { Address } from '../../base/parse-options.ts'
 import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import type { NamedFile } from './client-files.ts'

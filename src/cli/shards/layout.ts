@@ -1,7 +1,7 @@
 // Decides how many shards a machine runs, and derives each shard's options. The given options are those of shard 0.
 
 import { usageError } from '../../base/failure.ts'
-import type { Address } from '../../base/given-values.ts'
+import type { Address } from '../../base/parse-options.ts'
 import { hostPort, isWildcardAddress, parseHostPort } from '../../base/hosts.ts'
 import { isSameAddress } from '../../peers/membership/member-list.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'

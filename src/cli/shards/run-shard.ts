@@ -3,7 +3,7 @@
 import { usageError } from '../../base/failure.ts'
 import { linkToParent } from '../../env/node/linked-process.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
-import { tuneOnceStarted } from '../start/real-world.ts'
+import { tuneOnceStarted } from '../start/real-start-context.ts'
 import type { Signals } from '../start/stopping.ts'
 import type { FromShard, ToShard } from './messages.ts'
 import { ShardNode } from './shard-node.ts'

@@ -1,7 +1,7 @@
 // Asks for confirmation before a command deletes something.
 
 import type { Command } from 'commander'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { suggestedRerun } from './suggestion.ts'
 

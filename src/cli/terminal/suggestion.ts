@@ -9,7 +9,7 @@ import {
   TOKEN_ENVIRONMENT,
 } from '../connect/access-variables.ts'
 import { REDACTED } from '../../base/redaction.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 import { shellLine } from './shell-words.ts'
 
 type World = Pick<CliContext, 'environment'>

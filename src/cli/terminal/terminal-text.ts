@@ -2,7 +2,7 @@
 // passes through here, so that none of it can control the terminal.
 
 import { escapeControlCharacters } from '../../base/visible-text.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 
 /** Keeps line feeds and tabs. JSON keeps its meaning, because control characters become JSON escapes. */
 export const sanitizeForTerminal = (text: string): string => text.replaceAll(/[^\n\t]+/g, escapeControlCharacters)

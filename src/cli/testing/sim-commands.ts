@@ -8,7 +8,7 @@ import { command as group } from '../commands/group.ts'
 import { command as produce } from '../commands/produce.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as transaction } from '../commands/transaction.ts'
-import type { CliContext } from '../data-world.ts'
+import type { CliContext } from '../cli-context.ts'
 
 export interface SimCommandSetup {
   readonly input?: string

@@ -11,7 +11,7 @@ import { HeartbeatMember, type OwnedPartition } from '../consumer/heartbeat-memb
 import { Deadline, raceTimeout } from '../../env/retry.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
 import { pickAcquired } from './acquired-records.ts'
-import { isRequestFailure, ClientShareSession, type ShareFetched } from './session-with-node.ts'
+import { isRequestFailure, ClientShareSession, type ShareFetched } from './share-session.ts'
 
 export interface ShareConsumerOptions {
   readonly groupId: string

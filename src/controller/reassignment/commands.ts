@@ -3,7 +3,7 @@
 import { Level } from '../../base/format-level.ts'
 import { json } from '../../protocol/json.ts'
 import { commandResult } from '../commands.ts'
-import { defineBatchCommand } from '../in-pieces.ts'
+import { defineBatchCommand } from '../batch-command.ts'
 import { decideAlterReassignments } from './alter.ts'
 import { decideReports } from './reports.ts'
 

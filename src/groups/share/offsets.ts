@@ -4,7 +4,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { GroupError } from '../group-batch.ts'
 import type { GroupHost } from '../group-host.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
-import { firstStateError } from './state-keeper.ts'
+import { firstStateError } from './state-reconciler.ts'
 import { type NamedTopic, topicsWithState } from './state-partitions.ts'
 import { deleteState, initializeState, type TopicErrors } from './state-steps.ts'
 

@@ -10,7 +10,7 @@ import { assignmentPredicate } from '../heartbeat/assignment.ts'
 import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { assignShares } from './simple-assignor.ts'
-import { firstStateError, ShareStateReconciler } from './state-keeper.ts'
+import { firstStateError, ShareStateReconciler } from './state-reconciler.ts'
 import { assertDisjoint, NO_STATE_PARTITIONS, type StatePartitions, topicsWithState } from './state-partitions.ts'
 import { deleteState } from './state-steps.ts'
 

@@ -18,8 +18,8 @@ import {
   aclFilterMatchesPattern,
   ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
-import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
-import { normalizeAclHost } from '../../security/rule-host.ts'
+import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
+import { normalizeAclHost } from '../../security/acl-host.ts'
 import { LinkError } from '../link-types.ts'
 import { changeInBatches, type SendItems } from './batch-changes.ts'
 import { LinkLedger } from './ledger.ts'

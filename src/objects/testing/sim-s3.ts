@@ -11,7 +11,7 @@ import { staticKeySource, type KeySource } from '../s3-keys.ts'
 import type { S3Keys } from '../s3-signature.ts'
 import { PART_BYTES, type S3Options } from '../s3-options.ts'
 import { S3Store } from '../s3-store.ts'
-import { respondWithAnomalies, NO_S3_ANOMALIES, type S3AnomalyRates } from './odd-answers.ts'
+import { respondWithAnomalies, NO_S3_ANOMALIES, type S3AnomalyRates } from './s3-anomalies.ts'
 import { TestS3Error, type StoredObject, TestS3 } from './test-s3.ts'
 
 /** Numbers are probabilities per request unless stated otherwise. A test may change them at any time. */

@@ -11,7 +11,7 @@ import type { StoredLog } from '../../storage/store.ts'
 import { compactOnce } from './compaction.ts'
 import { type PartitionFetchResult, readForFetch, type FetchableRecords } from '../fetch.ts'
 import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
-import { at } from '../testing/asking.ts'
+import { at } from '../testing/partition-requests.ts'
 
 /** Wraps the log as a leader that has committed everything below `highWatermark`. */
 function led(log: StoredLog, highWatermark = log.end.offset): FetchableRecords {

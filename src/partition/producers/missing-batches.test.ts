@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { stampBatches } from '../../records/batch-header.ts'
-import { produced, producer, refusal } from '../testing/asking.ts'
+import { produced, producer, refusal } from '../testing/partition-requests.ts'
 import { batchOf, fixture, request } from '../testing/fixture.ts'
 
 test('a producer without state may start at any sequence, but not skip a rejected or lost batch', async () => {

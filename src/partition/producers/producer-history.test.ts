@@ -11,7 +11,7 @@ import { batchPositionsIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { BATCHES_PER_PRODUCER } from './producer-state.ts'
 import type { Partition } from '../partition.ts'
-import { completed } from '../testing/asking.ts'
+import { completed } from '../testing/partition-requests.ts'
 import { batchOf, fixture, request } from '../testing/fixture.ts'
 
 const STEPS = [

@@ -18,7 +18,7 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { runLimited } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { ProducerState } from './producer-state.ts'
-import { readOrSkip, ProducerSnapshots } from './saved-producers.ts'
+import { readOrSkip, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
 /** A restart replays at most about this much per partition. */

@@ -17,7 +17,7 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import { runLimited } from '../background.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
-import { readOrSkip } from '../producers/saved-producers.ts'
+import { readOrSkip } from '../producers/snapshot-store.ts'
 import { type AbortedCheckpoint, decodeAbortedCheckpoint, encodeAbortedCheckpoint } from './aborted-checkpoint.ts'
 import { AbortedList, type AbortedListImage } from './aborted-list.ts'
 

@@ -5,7 +5,7 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
-import type { ReadCommittedView } from './stable-records.ts'
+import type { ReadCommittedView } from './read-committed-view.ts'
 import { AbortedSet } from './aborted-set.ts'
 import type { TransactionLedger } from './ledger.ts'
 

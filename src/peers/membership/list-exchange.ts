@@ -21,7 +21,7 @@ import {
   type MemberResponse,
   readMemberMessage,
 } from './member-messages.ts'
-import type { MemberTable } from './membership.ts'
+import type { MemberTable } from './member-table.ts'
 
 export interface MemberListExchangeOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'host'>

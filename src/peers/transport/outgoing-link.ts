@@ -7,7 +7,7 @@ import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
 import type { FrameSendOptions } from './frames.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
 import { type EntryQueue, SendQueue } from './send-queue.ts'
-import { type ConnectFault, connectFaultOf } from './unreached.ts'
+import { type ConnectFault, connectFaultOf } from './connect-fault.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity, PeerAddress } from './transport.ts'
 

@@ -12,7 +12,7 @@ import type { IncomingLink, IncomingLinkOwner, LinkRefusal } from './incoming-li
 import type { DialFault, OutgoingLink, OutgoingLinkOwner } from './outgoing-link.ts'
 import type { EntryQueue } from './send-queue.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { describeConnectFault } from './unreached.ts'
+import { describeConnectFault } from './connect-fault.ts'
 import type { TransportContext } from './transport-context.ts'
 
 /** A session that lasted this long resets the reconnect backoff. */

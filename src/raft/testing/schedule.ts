@@ -6,8 +6,8 @@ import { checkNoDeletedKeyReappears, checkNothingLost, describeNode, haveReplica
 import { Cluster } from './cluster.ts'
 import type { TestNode, PlantedRaftBug } from './test-node.ts'
 import { Violation } from './invariants.ts'
-import { RandomLossAcceptance } from './losing.ts'
-import { RandomVoterChanges } from './reconfiguring.ts'
+import { RandomLossAcceptance } from './random-loss-acceptance.ts'
+import { RandomVoterChanges } from './random-voter-changes.ts'
 
 /** Mulberry32: small, and good enough to spread schedules. Uniform in [0, 1). */
 export function randomOf(seed: number): () => number {

@@ -2,7 +2,7 @@
 
 import { aclOperationName } from '../../security/acl-binding.ts'
 import { allowsOnCluster, type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
-import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
+import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
 import { RegistryError } from '../errors.ts'
 import { GLOBAL_SCOPE } from '../subjects.ts'
 import type { RegistryCommand, RegistryCommandKind } from './commands.ts'

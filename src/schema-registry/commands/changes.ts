@@ -1,6 +1,6 @@
 // Decides the commands that change the registry: each returns records and a result, or throws RegistryError.
 
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { contentDigest } from '../content.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'

@@ -1,6 +1,6 @@
 // Extensions to Confluent's API for `chronik schema import`: a dry run of an import, and reserving the ids that it skips.
 
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { contentDigest } from '../content.ts'
 import { nextSchemaId } from '../state/ids.ts'
 import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE } from '../subjects.ts'

@@ -1,6 +1,6 @@
 // Lists subjects and schemas in pages, each small enough for one short event loop turn and one small RPC.
 
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import type { SubjectVersion } from '../model.ts'
 import { ANY_CONTEXT, isQualified, splitSubject } from '../subjects.ts'
 import type { DeletedFilter, ListCursor, ListPage, SubjectListRequest } from './commands.ts'

@@ -1,6 +1,6 @@
 // The commands that only read. Each throws RegistryError.
 
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { RegistryError, schemaNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'

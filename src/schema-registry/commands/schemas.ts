@@ -2,7 +2,7 @@
 
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
 import type { ReferencedSchema, SchemaResult, SchemaSource } from '../../schemas/schema.ts'
-import { AclOperation } from '../../security/rights.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { isSameSchema } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SchemaReference, SubjectVersion } from '../model.ts'

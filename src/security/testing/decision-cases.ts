@@ -5,7 +5,7 @@ import { randomIntBelow, pick, type Random, mulberry32 } from '../../protocol/te
 import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../acl-binding.ts'
 import { AclIndex } from '../acl-index.ts'
 import { ANONYMOUS } from '../principal.ts'
-import { AclOperation, AclResource } from '../rights.ts'
+import { AclOperation, AclResource } from '../acl-operations.ts'
 import { AclAuthorizer } from '../acl-authorizer.ts'
 
 export const SCENARIOS = 200

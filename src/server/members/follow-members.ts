@@ -2,7 +2,7 @@
 
 import { Level } from '../../base/format-level.ts'
 import type { Member } from '../../peers/membership/member-list.ts'
-import type { MemberTable } from '../../peers/membership/membership.ts'
+import type { MemberTable } from '../../peers/membership/member-table.ts'
 import type { PeerAddress } from '../../peers/transport/transport.ts'
 import { levelOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'

@@ -10,7 +10,7 @@ import { callMember, type JoinRequest, type MemberResponse } from '../../peers/m
 import { type DialContext, dialMember, HandshakeError } from '../../peers/transport/client-lane.ts'
 import { type Encryption, transportEncryption } from '../../peers/transport/encryption.ts'
 import { NONCE_BYTES } from '../../peers/transport/handshake-messages.ts'
-import { connectFaultOf, describeConnectFault } from '../../peers/transport/unreached.ts'
+import { connectFaultOf, describeConnectFault } from '../../peers/transport/connect-fault.ts'
 import type { Env } from '../../env/env.ts'
 import { type NetAddress, NetError, NO_ENCRYPTION, OTHER_KEY } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'

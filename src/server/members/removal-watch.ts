@@ -1,6 +1,6 @@
 // Aborts a node's startup waits once it learns that it was removed, because no peer would ever respond to it.
 
-import type { MemberTable } from '../../peers/membership/membership.ts'
+import type { MemberTable } from '../../peers/membership/member-table.ts'
 
 /** The directory has a new identity, or has lost its old one: the node closes everything and starts again. */
 export class IdentityChanged extends Error {

@@ -9,7 +9,7 @@ import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { buildBatch } from '../../records/build.ts'
 import { MARK_FILE } from '../../tiering/fence/directory-mark.ts'
 import type { TierCheckPage } from '../../tiering/tier-admin.ts'
-import { TIER_INTERVALS } from '../../tiering/tier-pace.ts'
+import { TIER_INTERVALS } from '../../tiering/tier-intervals.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 /** The lease is renewed every 500 ms. */

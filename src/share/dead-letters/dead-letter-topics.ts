@@ -5,7 +5,7 @@ import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
-import type { ShareLeaderRpc } from '../leader-calls.ts'
+import type { ShareLeaderRpc } from '../leader-rpc.ts'
 import type { ShareCluster, ShareOutcome, SharePartitionId, ShareTopic } from '../ports.ts'
 
 /** Limits the memory used by dead-letter batches, and the number of RPCs that carry them. */

@@ -13,7 +13,7 @@ import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster } from '../ports.ts'
-import { SharePauseRpc, type PauseRequest } from './pause-calls.ts'
+import { SharePauseRpc, type PauseRequest } from './pause-rpc.ts'
 import { sessionKey, type ShareSession, type ShareSessions } from './share-sessions.ts'
 
 export interface LastAttemptIsolationOptions {

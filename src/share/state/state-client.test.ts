@@ -33,7 +33,7 @@ function remoteCoordinator() {
     nodeId: asNodeId(1),
     calls,
     brokerConfigs: () => configs,
-    shardOf: () => 0,
+    statePartitionOf: () => 0,
     leaderOf: () => asNodeId(2),
     stateTopic: () => ({ topicId, partitionCount: 1 }),
   } as unknown as ShareCluster

@@ -2,7 +2,7 @@
 // bit again, and recovery finds a missing file.
 
 import type { Offset } from '../../base/brand.ts'
-import type { LogStartOffsets } from '../log/accepted-starts.ts'
+import type { LogStartOffsets } from '../log/start-offsets.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import type { DamagedRange } from '../store.ts'
 

@@ -23,7 +23,7 @@ import {
 } from './orphan-check.ts'
 import { orphansOf } from './orphans.ts'
 import type { TierLists } from '../tier-list.ts'
-import { TIER_INTERVALS, type TierIntervals } from '../tier-pace.ts'
+import { TIER_INTERVALS, type TierIntervals } from '../tier-intervals.ts'
 
 const FAILURE_LOG_INTERVAL_MS = 60 * 60_000
 /** The first orphan check runs at a random time within this fraction of the interval, to spread nodes that started together. */

@@ -11,7 +11,7 @@ import type { CommitOutcome, Role } from '../../replicated-log/replicated-log.ts
 import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { MemoryLog } from '../../storage/testing/memory-log.ts'
 import type { ReadRequest, SegmentInfo, StoredBytes } from '../../storage/store.ts'
-import type { UploadableLog } from '../copy/copy-tier.ts'
+import type { UploadableLog } from '../copy/tier-writer.ts'
 import type { LogTransactions } from '../copy/segment-upload.ts'
 
 /** A batch as the leader stamped it, or the start of its epoch. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { waitFor } from '../../../harness/wait.ts'
-import { parseAddress } from '../../../src/base/given-values.ts'
+import { parseAddress } from '../../../src/base/parse-options.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { readCommandConfig } from '../../../src/cli/connect/command-config.ts'

@@ -15,7 +15,7 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { FakeLogger } from '../../../src/env/testing/fake-logger.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import type { Authorizer } from '../../../src/security/authorizer.ts'
-import { AclOperation } from '../../../src/security/rights.ts'
+import { AclOperation } from '../../../src/security/acl-operations.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
 const ALL = Object.entries<Operation>(operations)

@@ -15,7 +15,7 @@ import {
   foreignBatch,
   boundaryValueBatch,
 } from '../../../src/records/testing/boundary-values.ts'
-import { ManualLink } from '../../../src/server/testing/hand-link.ts'
+import { ManualLink } from '../../../src/server/testing/manual-link.ts'
 import { dumpLog, writeBatch } from '../../../src/server/testing/linked.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS, consumeFromShareGroup } from '../../../src/server/testing/transaction-script.ts'

@@ -7,7 +7,7 @@ import type { Operation } from '../../../src/admin/api/operation.ts'
 import { type OperationName, operations } from '../../../src/admin/api/operations.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import type { Requester, Authorizer } from '../../../src/security/authorizer.ts'
-import { type AclOperation, AclResource, type PerResourcePermissions } from '../../../src/security/rights.ts'
+import { type AclOperation, AclResource, type PerResourcePermissions } from '../../../src/security/acl-operations.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
 /** Allows nodes everything, and other principals what the test specifies. */

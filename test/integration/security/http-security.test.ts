@@ -18,7 +18,7 @@ import { createLogger } from '../../../src/env/node/logger.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { NodeNetwork } from '../../../src/env/node/node-network.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/acl-operations.ts'
 import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLogId } from '../../../src/base/brand.ts'
 import { EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { soleVoterOf, standaloneLogHost } from '../../../src/replicated-log/testing/alone.ts'
+import { soleVoterOf, standaloneLogHost } from '../../../src/replicated-log/testing/standalone.ts'
 import { openStore } from '../../../src/storage/open-store.ts'
 import { dropOrphans } from '../../../src/controller/orphans.ts'
 

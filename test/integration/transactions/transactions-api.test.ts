@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
-import { parseAddresses } from '../../../src/base/given-values.ts'
+import { parseAddresses } from '../../../src/base/parse-options.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { HeartbeatMember } from '../../../src/client/consumer/heartbeat-member.ts'
 import { ShareConsumer, type SharedRecord } from '../../../src/client/share/share-consumer.ts'
@@ -14,7 +14,7 @@ import { callHttp } from '../../../src/env/node/http-client.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { FakeLogger } from '../../../src/env/testing/fake-logger.ts'
 import type { Authorizer } from '../../../src/security/authorizer.ts'
-import { AclOperation, AclResource } from '../../../src/security/rights.ts'
+import { AclOperation, AclResource } from '../../../src/security/acl-operations.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
 const audited: LogFields[] = []

@@ -11,10 +11,10 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { commandLine } from '../../../harness/command-line.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
-import { parseChaosOptions } from '../../../src/chaos/asked.ts'
+import { parseChaosOptions } from '../../../src/chaos/parse-options.ts'
 import type { Findings, LiveView } from '../../../src/chaos/report-data.ts'
 import { ChaosRun } from '../../../src/chaos/run.ts'
-import { RunCancellation } from '../../../src/chaos/stopping.ts'
+import { RunCancellation } from '../../../src/chaos/cancellation.ts'
 import { plantedBugs, type PlantedBug } from './planted.ts'
 
 const TRIES = 4

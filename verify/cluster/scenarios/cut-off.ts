@@ -6,7 +6,7 @@ import { nextAcknowledgement, TOPIC, type Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { SingleNodeClient, type SingleNodeResult } from '../../../src/chaos/clients/direct.ts'
 import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
-import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/settled.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITION = 0

@@ -11,7 +11,7 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
 import type { Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/settled.ts'
 import { clusterCommand, CURRENT_EXECUTABLE } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 

@@ -5,7 +5,7 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, type Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
-import { waitUntilSettled } from '../../../src/chaos/processes/over.ts'
+import { waitUntilSettled } from '../../../src/chaos/processes/settled.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITION = 0

@@ -4,7 +4,7 @@
 import type { BrokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { SIM_S3_CONFIGS } from '../../../src/objects/testing/sim-s3.ts'
-import type { TieringOverrides, TierIntervals } from '../../../src/tiering/tier-pace.ts'
+import type { TieringOverrides, TierIntervals } from '../../../src/tiering/tier-intervals.ts'
 
 export interface TieringPlan {
   readonly bounds: TieringOverrides

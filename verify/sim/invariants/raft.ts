@@ -200,7 +200,9 @@ export class RaftInvariants {
       this.#fail('vote-not-durable', node, group, text)
     } else if (message.kind === 'ack') {
       if (term >= message.term && comparePositions(message.durable, durable) <= 0) return
-      const text = `acknowledges ${formatPosition(message.durable)} in term ${message.term}, with ${formatPosition(durable)} and term ${term} on its disk`
+      const text =
+        `acknowledges ${formatPosition(message.durable)} in term ${message.term}, ` +
+        `with ${formatPosition(durable)} and term ${term} on its disk`
       this.#fail('ack-not-durable', node, group, text)
     }
   }

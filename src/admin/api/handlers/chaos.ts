@@ -1,7 +1,7 @@
 // Serves the chaos test reports that are stored on disk.
 
 import { ApiError } from '../../errors.ts'
-import type { Handlers, ApiContext } from '../here.ts'
+import type { Handlers, ApiContext } from '../context.ts'
 import type { chaosOperations } from '../operations/chaos.ts'
 
 export const chaosHandlers: Handlers<typeof chaosOperations> = {

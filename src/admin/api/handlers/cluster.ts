@@ -1,11 +1,11 @@
 // Handlers for cluster status and partition leadership, served from this node's own view.
 
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import type { AdminResult } from '../../cluster-admin.ts'
 import { type PageRequest, partitionPageOf, computeClusterStatus } from '../../cluster-status.ts'
 import { authorizationError } from '../access.ts'
-import type { Handlers } from '../here.ts'
+import type { Handlers } from '../context.ts'
 import type { clusterOperations } from '../operations/cluster.ts'
 import { mayDescribeTopic } from '../visible.ts'
 

@@ -6,12 +6,12 @@ import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/consum
 import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
-import { partitionExists, listGroupsOf, parseGroupState, fetchGroupSummaries } from '../group-facts.ts'
+import { partitionExists, listGroupsOf, parseGroupState, fetchGroupSummaries } from '../group-summaries.ts'
 import { offsetRowsOf, queueTotals } from '../group-offsets.ts'
-import type { Handlers, ApiContext } from '../here.ts'
+import type { Handlers, ApiContext } from '../context.ts'
 import { sumOfKnown, fetchUncommittedTotals } from '../lag.ts'
 import {
   allPartitions,

@@ -2,8 +2,8 @@
 
 import { Turns } from '../../../env/turns.ts'
 import { visibleLinkProblems } from '../../../security/link-problems.ts'
-import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { Handlers } from '../here.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
+import type { Handlers } from '../context.ts'
 import { LINK_PROBLEMS_MAX, type linkOperations } from '../operations/links.ts'
 import { pageOfNames } from '../pages.ts'
 

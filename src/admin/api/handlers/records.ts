@@ -4,7 +4,7 @@ import { LINK_LEDGER_TOPIC } from '../../../base/link-status.ts'
 import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
-import { type Handlers, type ApiContext, withScanSlot } from '../here.ts'
+import { type Handlers, type ApiContext, withScanSlot } from '../context.ts'
 import { extendRangesToCount } from '../latest-ranges.ts'
 import {
   allPartitions,

@@ -1,11 +1,11 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
 import { votingNodes } from '../../../controller/reassignment/membership.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import type { BalanceReport, TopicVisibilityOptions } from '../../scaling/scaling-admin.ts'
-import { type Handlers, withScanSlot } from '../here.ts'
+import { type Handlers, withScanSlot } from '../context.ts'
 import type { IsAuthorized } from '../operation.ts'
 import type { scalingOperations } from '../operations/scaling.ts'
 import { mayDescribeTopic } from '../visible.ts'

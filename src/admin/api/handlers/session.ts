@@ -1,6 +1,6 @@
 // Handlers for browser login sessions.
 
-import type { Handlers } from '../here.ts'
+import type { Handlers } from '../context.ts'
 import type { sessionOperations } from '../operations/session.ts'
 
 export const sessionHandlers: Handlers<typeof sessionOperations> = {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
-import type { ApiContext } from '../here.ts'
+import type { ApiContext } from '../context.ts'
 import type { CallerIdentity } from '../operation.ts'
 import { FakeClock } from '../../../env/testing/fake-clock.ts'
 import { tierHandlers } from './tiers.ts'

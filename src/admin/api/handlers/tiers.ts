@@ -2,7 +2,7 @@
 
 import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { ApiError } from '../../errors.ts'
-import type { Handlers, ApiContext } from '../here.ts'
+import type { Handlers, ApiContext } from '../context.ts'
 import type { tierOperations } from '../operations/tiers.ts'
 import { raceTimeout } from '../../../env/retry.ts'
 

@@ -5,10 +5,10 @@ import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
 import { isOffline, isUnderReplicated, type PartitionView, type TierView } from '../../cluster-admin.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
-import type { Handlers, ApiContext } from '../here.ts'
+import type { Handlers, ApiContext } from '../context.ts'
 import {
   allPartitions,
   type ByPartition,

@@ -10,10 +10,10 @@ import {
   UNFINISHED_TRANSACTION_STATES,
 } from '../../../client/transactions/admin-transactions.ts'
 import { Turns } from '../../../env/turns.ts'
-import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/rights.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
-import { type Handlers, type ApiContext, withScanSlot } from '../here.ts'
+import { type Handlers, type ApiContext, withScanSlot } from '../context.ts'
 import { allPartitions, fetchLastStableOffsets, retryUntilComplete } from '../leaders.ts'
 import type { OperationResponse, IsAuthorized } from '../operation.ts'
 import type { transactionOperations } from '../operations/transactions.ts'
@@ -26,7 +26,7 @@ import {
   mostHeldBack,
   transactionStatePartitionCount,
   fetchStableEnds,
-} from '../transaction-facts.ts'
+} from '../transaction-queries.ts'
 import { mayDescribeTopic, mayDescribeTransaction } from '../visible.ts'
 
 type Operations = typeof transactionOperations

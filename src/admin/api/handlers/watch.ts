@@ -2,7 +2,7 @@
 
 import { parseEventCursor } from '../../watch/feed.ts'
 import { STATS_INTERVAL_MS } from '../../watch/node-stats.ts'
-import type { Handlers } from '../here.ts'
+import type { Handlers } from '../context.ts'
 import type { watchOperations } from '../operations/watch.ts'
 import { eventFilter } from '../visible.ts'
 

@@ -1,7 +1,7 @@
 // Operations on the chaos test reports that are stored on this node.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -1,7 +1,7 @@
 // Cluster-wide operations: status and partition leadership.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
   indexField,

@@ -1,7 +1,7 @@
 // Operations on the configs of topics, groups and nodes.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, indexField, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -1,7 +1,7 @@
 // Groups of every type: their members, committed offsets and lag, and resetting offsets.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
   indexField,

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { LINK_STATES } from '../../../base/link-status.ts'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, indexField, namedSchema, nextPageField, paginationFields, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

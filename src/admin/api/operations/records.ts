@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, indexField, jsonBytes, namedSchema, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
@@ -81,7 +81,8 @@ export const recordOperations = {
         `\`latest=${RECORDS_DEFAULT}\`.`,
       'Records read from several partitions are merged by timestamp. A record is returned if it passes every filter given.',
       '',
-      `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, or a single larger record.`,
+      `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, ` +
+        `or a single larger record.`,
       `One request stops scanning after ${SCAN_BYTES_MAX / MIB} MiB or ${SCAN_MS_MAX / 1000} seconds, whichever comes first.`,
       `A batch with more than ${BATCH_PARTS_MAX} records and headers is refused with status 413; read it with a Kafka consumer.`,
       'To continue reading, pass the `next` value of the response',

@@ -1,7 +1,7 @@
 // Moving partitions between nodes: reassignments, balancing, and the removal of a node.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, indexField, namedSchema, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

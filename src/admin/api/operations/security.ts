@@ -1,7 +1,7 @@
 // SCRAM users, ACLs and client quotas. Each operation needs the same ACL as the Kafka API that does its work.
 
 import * as z from 'zod/mini'
-import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import { withDescription, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -1,7 +1,7 @@
 // Operations that identify the caller and log a browser in or out.
 
 import * as z from 'zod/mini'
-import { SESSION_HOURS_MAX, HTTP_AUTH_METHODS } from '../../callers/ways.ts'
+import { SESSION_HOURS_MAX, HTTP_AUTH_METHODS } from '../../callers/auth-methods.ts'
 import { withDescription, namedSchema } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -1,7 +1,7 @@
 // Tiered storage: checking and claiming the bucket.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, nextPageField, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

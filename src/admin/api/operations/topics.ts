@@ -1,7 +1,7 @@
 // Operations that list, describe, create and delete topics, add partitions and delete records.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
   indexField,

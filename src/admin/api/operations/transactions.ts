@@ -1,7 +1,7 @@
 // Operations that list, describe and abort transactions, and find those that hold back a topic's last stable offset.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { withDescription, indexField, namedSchema, nextPageField, paginationFields, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 

@@ -1,7 +1,7 @@
 // Monitoring operations: node statistics, cluster events, and a stream of both.
 
 import * as z from 'zod/mini'
-import { AclOperation } from '../../../security/rights.ts'
+import { AclOperation } from '../../../security/acl-operations.ts'
 import { EVENT_KINDS } from '../../watch/event-log.ts'
 import { withDescription, indexField, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import * as link from '../../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../../protocol/schema.ts'
-import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 
 const CREATE = {

@@ -9,7 +9,7 @@ import type { alterShareGroupOffsets } from '../../../protocol/messages/alter-sh
 import { ZERO_UUID } from '../../../protocol/schema.ts'
 import { shareGroupIdProblem, UNSET_START_OFFSET } from '../../../protocol/share-state-port.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
 import { logChange } from '../log-change.ts'

@@ -5,7 +5,7 @@ import { levelOf } from '../../../controller/metadata/metadata-image.ts'
 import { GroupError } from '../../../groups/group-batch.ts'
 import type { GroupHost } from '../../../groups/group-host.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
-import { AclResource, type AclOperation } from '../../../security/rights.ts'
+import { AclResource, type AclOperation } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 

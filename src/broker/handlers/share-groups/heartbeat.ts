@@ -8,7 +8,7 @@ import {
   type ShareHeartbeatResponse as Response,
 } from '../../../groups/share/heartbeat.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
 import { errorFieldsOf, onShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { AclResource } from '../../../security/rights.ts'
+import { AclResource } from '../../../security/acl-operations.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 import { beginTransaction } from '../../testing/begin-transaction.ts'
 

@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../../security/authorizer.ts'
-import { AclOperation, AclResource } from '../../../security/rights.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 
 export function mayUseTransactionalId(authorizer: Authorizer, requester: Requester, id: string): boolean {
   return authorizer.allows(requester, AclOperation.write, AclResource.transactionalId, id)

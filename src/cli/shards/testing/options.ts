@@ -1,6 +1,6 @@
 // Test support: a node's options from settings such as `listeners=127.0.0.1:9092`.
 
-import { mergeSettings } from '../../options/gather.ts'
+import { mergeSettings } from '../../options/merge-settings.ts'
 import { type NodeOptions, startOptions } from '../../options/start.ts'
 
 export function optionsOf(...sets: readonly string[]): NodeOptions {

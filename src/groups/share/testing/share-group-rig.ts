@@ -14,7 +14,7 @@ import { GroupRig, type GroupRigOptions } from '../../testing/group-rig.ts'
 import { type DescribedShareGroup, describeShareGroup } from '../describe.ts'
 import { heartbeatShareGroup, type ShareHeartbeatResponse } from '../heartbeat.ts'
 import { alterShareOffsets, deleteShareOffsets } from '../offsets.ts'
-import { firstStateError } from '../state-keeper.ts'
+import { firstStateError } from '../state-reconciler.ts'
 
 const keyOf = ({ topicId, partition }: ShareTopicPartition): string => `${topicId}-${partition}`
 

@@ -23,7 +23,7 @@ import { commitLinkedOffsets, LinkAction, writeLinked } from '../../../../src/pr
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { PatternType, Permission } from '../../../../src/security/acl-binding.ts'
-import { AclOperation, AclResource } from '../../../../src/security/rights.ts'
+import { AclOperation, AclResource } from '../../../../src/security/acl-operations.ts'
 import { BackedUpCluster } from '../../../../src/server/testing/backed-up.ts'
 import { commitAt, committedAt, dumpLog, LinkedClusters, writeBatch } from '../../../../src/server/testing/linked.ts'
 import { copyBackupStore, newRestoreRun } from '../../../../src/server/testing/restored.ts'

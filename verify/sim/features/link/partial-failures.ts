@@ -18,7 +18,7 @@ import { describeConfigs } from '../../../../src/protocol/messages/describe-conf
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { commitLinkedOffsets } from '../../../../src/protocol/messages/link.ts'
 import { type AclBinding, PatternType, Permission } from '../../../../src/security/acl-binding.ts'
-import { AclOperation, AclResource } from '../../../../src/security/rights.ts'
+import { AclOperation, AclResource } from '../../../../src/security/acl-operations.ts'
 import {
   commitAt,
   committedAt,

@@ -45,7 +45,7 @@ const BUCKET_FAULTS = [
   'store-cut',
 ] as const
 
-/** Store responses that look successful but are not (`src/objects/testing/odd-answers.ts`). */
+/** Store responses that look successful but are not (`src/objects/testing/s3-anomalies.ts`). */
 const ODD_ANSWERS = ['failedCompletion', 'droppedWrite', 'shortBody', 'ignoredRange', 'bare404'] as const
 
 export const STEP_NAMES = [...ACTIONS, ...PROCESS_FAULTS, ...BUCKET_FAULTS, ...ODD_ANSWERS] as const

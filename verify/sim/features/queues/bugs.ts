@@ -6,7 +6,7 @@ import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowl
 import { DeadLetterTopics } from '../../../../src/share/dead-letters/dead-letter-topics.ts'
 import { DeliveryWindow } from '../../../../src/share/delivery/delivery-window.ts'
 import { StateWriter } from '../../../../src/share/delivery/state-writer.ts'
-import { ReadCommittedView } from '../../../../src/partition/transactions/stable-records.ts'
+import { ReadCommittedView } from '../../../../src/partition/transactions/read-committed-view.ts'
 import type { Bug } from '../../world/bug.ts'
 import { replace } from '../../world/replace.ts'
 

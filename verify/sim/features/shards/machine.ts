@@ -1,6 +1,6 @@
 // A supervisor and its shards in the simulation. A simulated host runs one process, so each shard gets a host that is named by its ports.
 
-import type { Address } from '../../../../src/base/given-values.ts'
+import type { Address } from '../../../../src/base/parse-options.ts'
 import type { NodeOptions } from '../../../../src/cli/options/start.ts'
 import type { FromShard, ToShard } from '../../../../src/cli/shards/messages.ts'
 import { ShardNode } from '../../../../src/cli/shards/shard-node.ts'

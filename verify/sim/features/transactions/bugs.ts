@@ -1,14 +1,14 @@
 // Planted bugs of transactions: one for each anomaly that the checker reports, and those that Jepsen found in other brokers.
 
 import { asOffset, type Offset } from '../../../../src/base/brand.ts'
-import { GroupOffsetStore } from '../../../../src/groups/offset-operations.ts'
+import { GroupOffsetStore } from '../../../../src/groups/group-offset-store.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
 import { ProducerTracker } from '../../../../src/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '../../../../src/partition/producers/sequence-validator.ts'
 import { TransactionCleaner } from '../../../../src/partition/transactions/cleaner.ts'
 import { TransactionLedger } from '../../../../src/partition/transactions/ledger.ts'
 import { PartitionTransactions } from '../../../../src/partition/transactions/participant.ts'
-import { ReadCommittedView } from '../../../../src/partition/transactions/stable-records.ts'
+import { ReadCommittedView } from '../../../../src/partition/transactions/read-committed-view.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { NO_PRODUCER_ID } from '../../../../src/records/batch-header.ts'
 import type { AbortedRange } from '../../../../src/replicated-log/remote-log.ts'

@@ -1,0 +1,41 @@
+// Console failover: if the node that served the page is down, the page redirects to another node.
+
+import type { ClusterStatus } from '../api/types.ts'
+import { otherNodeAddresses } from './other-nodes.ts'
+
+const PROBE_TIMEOUT_MS = 1500
+/** The query parameter of the redirect URL that names the node that did not respond. */
+const INSTEAD_OF = 'instead-of'
+
+/** Redirects to the first other node that responds. Does nothing if none does. */
+export async function failOverToOtherNode(cluster: ClusterStatus | undefined): Promise<void> {
+  if (cluster === undefined) return
+  const found = await firstToAnswer(otherNodeAddresses(cluster))
+  if (found === undefined) return
+  const query = new URLSearchParams({ [INSTEAD_OF]: String(cluster.nodeId) })
+  location.replace(`${location.protocol}//${found}/?${query.toString()}${location.hash}`)
+}
+
+async function firstToAnswer(addresses: readonly string[]): Promise<string | undefined> {
+  const asked = addresses.map(async (address) => {
+    // The cross-origin response is opaque, but any response shows that the node is up.
+    await fetch(`${location.protocol}//${address}/livez`, {
+      mode: 'no-cors',
+      signal: AbortSignal.timeout(PROBE_TIMEOUT_MS),
+    })
+    return address
+  })
+  try {
+    return await Promise.any(asked)
+  } catch {
+    return undefined // no node responded
+  }
+}
+
+/** Returns the notice to show after a failover, or '' if there was none. Removes the failover parameter from the URL. */
+export function takeFailoverNotice(): string {
+  const gone = new URLSearchParams(location.search).get(INSTEAD_OF)
+  if (gone === null) return ''
+  history.replaceState(null, '', `${location.pathname}${location.hash}`)
+  return `Node ${Number(gone)} is not responding. The console has switched to another node.`
+}

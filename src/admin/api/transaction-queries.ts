@@ -1,0 +1,145 @@
+// Queries coordinators and partition leaders about transactions. An unresponsive node causes missing entries, not an error.
+
+import { throwIfError } from '../../client/client-error.ts'
+import { coversAllCoordinatorPartitions, withLedPartitions } from '../../client/admin/group-list.ts'
+import { byTopic, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
+import { describeTransactionsAt, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
+import { TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
+import { Turns } from '../../env/turns.ts'
+import { describeProducers } from '../../protocol/messages/describe-producers.ts'
+import { listTransactions } from '../../protocol/messages/list-transactions.ts'
+import type { ApiContext } from './context.ts'
+import { askLeaders, askNode, type ByPartition, fetchHighWatermarks, fetchLastStableOffsets } from './leaders.ts'
+import { BLOCKING_PRODUCER_LOOKUPS_MAX } from './operations/transactions.ts'
+
+export interface TransactionFilter {
+  readonly stateFilters?: readonly string[]
+  readonly producerIdFilters?: readonly number[]
+  readonly durationFilter?: number
+}
+
+/** ListTransactions has no pages, and a node may coordinate a million ids. */
+const LIST_MS_MAX = 10_000
+const IDS_PER_REQUEST = 100
+/** The cost of one id, in steps of `Turns`. */
+const STEPS_PER_ID = 0.1
+
+/** The partition count of the transaction state topic: 0 until the first transactional producer starts. FindCoordinator would create it. */
+export const transactionStatePartitionCount = ({ admin }: ApiContext): number =>
+  admin.partitionCount(TRANSACTIONS_TOPIC)
+
+/** Maps each id to its coordinator. `complete` is true if the coordinator of every partition responded and none moved meanwhile. */
+export async function listTransactionalIds(
+  here: ApiContext,
+  filter: TransactionFilter,
+): Promise<{ readonly coordinators: ReadonlyMap<string, number>; readonly complete: boolean }> {
+  const coordinators = new Map<string, number>()
+  const known = { led: new Set<number>(), partitions: transactionStatePartitionCount(here) }
+  if (known.partitions === 0) return { coordinators, complete: true }
+  const turns = new Turns(here.timers)
+  const lists = await Promise.all(
+    here.admin.view().nodes.map(async ({ nodeId }) => {
+      const list = await askNode(
+        here,
+        nodeId,
+        (connection) =>
+          withLedPartitions(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
+            const request = { stateFilters: [], producerIdFilters: [], ...filter }
+            const response = await connection.request(listTransactions, () => request)
+            throwIfError(response.errorCode, `transactions of node ${nodeId}`)
+            return response.transactionStates
+          }),
+        LIST_MS_MAX,
+      )
+      for (const { transactionalId } of list?.value ?? []) {
+        await turns.take(STEPS_PER_ID)
+        coordinators.set(transactionalId, nodeId)
+      }
+      return list ?? known
+    }),
+  )
+  return { coordinators, complete: coversAllCoordinatorPartitions([...lists, known]) }
+}
+
+/** Returns descriptions in the order of `ids`, omitting expired ids. `complete` is true if every coordinator responded. */
+export async function describeTransactionalIds(
+  here: ApiContext,
+  ids: readonly string[],
+  coordinators: ReadonlyMap<string, number>,
+): Promise<{ readonly found: readonly TransactionDescription[]; readonly complete: boolean }> {
+  const byId = new Map<string, TransactionDescription>()
+  const byNode = Map.groupBy(ids, (id) => coordinators.get(id) ?? -1)
+  const responded = await Promise.all(
+    Array.from(byNode, async ([nodeId, own]) => {
+      for (let at = 0; at < own.length; at += IDS_PER_REQUEST) {
+        const some = own.slice(at, at + IDS_PER_REQUEST)
+        const found = await askNode(here, nodeId, (to) => describeTransactionsAt(to, nodeId, some))
+        if (found === undefined) return false
+        for (const one of found) byId.set(one.transactionalId, one)
+      }
+      return true
+    }),
+  )
+  return { found: ids.flatMap((id) => byId.get(id) ?? []), complete: !responded.includes(false) }
+}
+
+export interface StableEnd extends TopicPartition {
+  readonly lastStableOffset: number
+  readonly highWatermark: number
+}
+
+/** Fetches last stable offsets and high watermarks, keyed by `clientPartitionKey`. Omits partitions whose leader did not respond. */
+export async function fetchStableEnds(
+  here: ApiContext,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<StableEnd>> {
+  // In this order, records that arrive in between cannot make a partition look held back.
+  const ends = await fetchHighWatermarks(here, partitions)
+  const stable = await fetchLastStableOffsets(here, partitions)
+  const found = new Map<string, StableEnd>()
+  for await (const { topic, partition } of new Turns(here.timers).each(partitions)) {
+    const key = clientPartitionKey({ topic, partition })
+    const [end, lastStableOffset] = [ends.get(key), stable.get(key)]
+    if (end === undefined || lastStableOffset === undefined) continue
+    const highWatermark = Math.max(end, lastStableOffset)
+    found.set(key, { topic, partition, lastStableOffset, highWatermark })
+  }
+  return found
+}
+
+export const isHeldBack = (end: StableEnd): boolean => end.lastStableOffset < end.highWatermark
+
+/** The held-back partitions whose producers are looked up: those with the most offsets held back. */
+export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
+  const held = (end: StableEnd): number => end.highWatermark - end.lastStableOffset
+  return [...ends]
+    .filter(isHeldBack)
+    .toSorted((a, b) => held(b) - held(a))
+    .slice(0, BLOCKING_PRODUCER_LOOKUPS_MAX)
+}
+
+/** Finds the producer id whose transaction holds back each partition, or null if that transaction has since ended. */
+export function fetchBlockingProducers(
+  here: ApiContext,
+  held: readonly StableEnd[],
+): Promise<ByPartition<number | null>> {
+  const stableAt = new Map(held.map((one) => [clientPartitionKey(one), one.lastStableOffset]))
+  return askLeaders(here, held, async (connection, led) => {
+    const { topics } = await connection.request(describeProducers, () => ({
+      topics: byTopic(led).map(([name, list]) => ({ name, partitionIndexes: list.map(({ partition }) => partition) })),
+    }))
+    return topics.flatMap(({ name: topic, partitions }) =>
+      partitions
+        .filter(({ errorCode }) => errorCode === 0)
+        .map(({ partitionIndex: partition, activeProducers }) => {
+          const key = clientPartitionKey({ topic, partition })
+          // A transaction may begin below the last stable offset if its first records were deleted.
+          const limit = stableAt.get(key) ?? -1
+          const [oldest] = activeProducers
+            .filter(({ currentTxnStartOffset: start }) => start >= 0 && start <= limit)
+            .toSorted((a, b) => a.currentTxnStartOffset - b.currentTxnStartOffset)
+          return [key, oldest?.producerId ?? null] as const
+        }),
+    )
+  })
+}

@@ -1,0 +1,43 @@
+// Test support: an API context for handlers that need no Kafka client.
+
+import assert from 'node:assert/strict'
+import { Limiter } from '../../env/limiter.ts'
+import { NodeTimers } from '../../env/node/node-clock.ts'
+import type { ApiContext, KafkaAccess } from '../api/context.ts'
+import type { ChaosReports } from '../chaos-reports.ts'
+import type { ClusterAdmin } from '../cluster-admin.ts'
+import type { LossAdmin } from '../loss-admin.ts'
+import type { ClusterWatch } from '../watch/cluster-watch.ts'
+import type { ClusterEventStream } from '../watch/feed.ts'
+
+export function testApiContext(
+  admin: ClusterAdmin,
+  losses?: LossAdmin,
+  cleaner?: ApiContext['cleaner'],
+): Promise<ApiContext> {
+  return Promise.resolve({
+    admin,
+    get controller(): ApiContext['controller'] {
+      return assert.fail('the test asks for something that takes a controller')
+    },
+    get losses(): LossAdmin {
+      return losses ?? assert.fail('the test asks for losses')
+    },
+    timers: new NodeTimers(),
+    cleaner,
+    get kafka(): KafkaAccess {
+      return assert.fail('the test asks for something that takes a Kafka client')
+    },
+    get watch(): ClusterWatch {
+      return assert.fail('the test asks for something that takes other nodes')
+    },
+    get feed(): ClusterEventStream {
+      return assert.fail('the test asks for something that takes other nodes')
+    },
+    get reports(): ChaosReports {
+      return assert.fail('the test asks for something that takes a disk')
+    },
+    links: { names: () => [], status: () => undefined, problems: () => [], hasReport: () => false },
+    scans: new Limiter(1),
+  })
+}

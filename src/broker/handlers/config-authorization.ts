@@ -1,0 +1,59 @@
+// Authorization for describing and altering configs. Broker and client metrics configs are authorized against the cluster resource.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { Requester, Authorizer } from '../../security/authorizer.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
+
+/** Kafka's config resource types. Any other type is rejected later as invalid. */
+const TOPIC = 2
+const BROKER = 4
+const BROKER_LOGGER = 8
+const CLIENT_METRICS = 16
+const GROUP = 32
+
+/** Returns the authorization error, or undefined if the operation is allowed. */
+export function configAuthorizationError(
+  authorizer: Authorizer,
+  requester: Requester,
+  operation: AclOperation,
+  { resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string },
+): ErrorCode | undefined {
+  const unless = (resource: AclResource, name: string, refusal: ErrorCode): ErrorCode | undefined =>
+    authorizer.allows(requester, operation, resource, name) ? undefined : refusal
+  switch (resourceType) {
+    case TOPIC:
+      return unless(AclResource.topic, resourceName, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    case GROUP:
+      return unless(AclResource.group, resourceName, ErrorCode.GROUP_AUTHORIZATION_FAILED)
+    case BROKER:
+    case BROKER_LOGGER:
+    case CLIENT_METRICS:
+      return unless(AclResource.cluster, CLUSTER_RESOURCE_NAME, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    default:
+      return undefined
+  }
+}
+
+interface AlteredResource {
+  readonly resourceType: number
+  readonly resourceName: string
+  readonly configs: readonly { readonly name: string; readonly value: string | null }[]
+}
+
+/**
+ * Returns undefined if the change is authorized. The broker writes dead letters without an ACL check, so setting a group's
+ * dead-letter topic needs Write on it. Otherwise the owner of any queue could inject records into other groups' dead-letter topics.
+ */
+export function alterConfigsAuthorizationError(
+  authorizer: Authorizer,
+  requester: Requester,
+  resource: AlteredResource,
+): ErrorCode | undefined {
+  const refusal = configAuthorizationError(authorizer, requester, AclOperation.alterConfigs, resource)
+  if (refusal !== undefined || resource.resourceType !== GROUP) return refusal
+  const isAllowed = resource.configs
+    .filter(({ name }) => name === 'errors.deadletterqueue.topic.name')
+    .map(({ value }) => value?.trim() ?? '')
+    .every((topic) => topic === '' || authorizer.allows(requester, AclOperation.write, AclResource.topic, topic))
+  return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
+}

@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict'
+import { createServer } from 'node:net'
+import { test } from 'node:test'
+import { Failure } from '../base/failure.ts'
+import { parseChaosOptions, type ChaosArguments } from './parse-options.ts'
+
+const usual: ChaosArguments = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1' }
+
+test('the reproduction command includes the seed and all non-default options', async () => {
+  const { command, seed, replicas } = await parseChaosOptions('cascade', { ...usual, nodes: '5' })
+  assert.match(command, new RegExp(`chaos cascade --nodes 5 --seed ${seed}$`))
+  assert.equal(replicas, 5)
+})
+
+test('--minutes sets the duration of a round of the mixed scenario', async () => {
+  const { scenario } = await parseChaosOptions('mixed', { ...usual, minutes: '0.5' })
+  assert.equal(scenario.roundMs, 30_000)
+})
+
+const refused: readonly (readonly [string | undefined, Partial<ChaosArguments>, RegExp])[] = [
+  ['leder-kill', {}, /there is no scenario "leder-kill"; did you mean leader-kill\?/],
+  ['cascade', { nodes: '4' }, /--nodes: 4 is not 3, 5 or 7/],
+  ['cascade', { replicas: '4' }, /3 nodes can't hold 4 replicas/],
+  ['cascade', { acks: '0' }, /--acks: 0 is not all or 1/],
+  ['cascade', { minutes: '2' }, /--minutes applies only to mixed/],
+  ['cascade', { client: 'kafkajs' }, /choose one of chronik, kcat, librdkafka, java/],
+  ['cascade', { bootstrap: '127.0.0.1:1' }, /needs --fault-command to inject faults/],
+  ['cascade', { faultCommand: 'true' }, /--fault-command requires --bootstrap/],
+  [
+    'disaster',
+    { bootstrap: '127.0.0.1:1', faultCommand: 'true' },
+    /permanently destroys a cluster, so it starts its own/,
+  ],
+  ['cascade', { port: '65500' }, /--port: the nodes need 120 ports, so the first can be at most 65416/],
+  ['grow', { nodes: '7' }, /a run has at most 7; give 3 or 5/],
+  ['reassign', { replicas: '2' }, /give at least 3/],
+  ['shrink', { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /omit --bootstrap/],
+  [undefined, { bootstrap: 'nonsense' }, /--bootstrap: nonsense has no port/],
+  [undefined, { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /which scenario\?/],
+]
+
+for (const [name, given, message] of refused) {
+  test(`refused: ${name ?? 'no scenario'} ${JSON.stringify(given)}`, async () => {
+    const isUsage = (error: unknown) => error instanceof Failure && error.exitCode === 2 && message.test(error.message)
+    await assert.rejects(parseChaosOptions(name, { ...usual, ...given }), isUsage)
+  })
+}
+
+test('the error names the port that is in use', async () => {
+  const server = createServer()
+  const port = await new Promise<number>((resolve) => {
+    server.listen(0, '127.0.0.1', () => {
+      const address = server.address()
+      resolve(typeof address === 'object' && address !== null ? address.port : 0)
+    })
+  })
+  try {
+    const asked = parseChaosOptions('cascade', { ...usual, port: String(port) })
+    await assert.rejects(asked, new RegExp(`port ${port} is in use`))
+  } finally {
+    server.close()
+  }
+})

@@ -1,0 +1,178 @@
+// Turns command-line arguments into the options of a chaos run. Invalid combinations are rejected before anything starts.
+
+import { isFree } from '../env/node/free-port.ts'
+import { Failure, usageError } from '../base/failure.ts'
+import { parseWholeNumber, parseAddresses } from '../base/parse-options.ts'
+import { nearestName } from '../base/nearest.ts'
+import { thisProgram } from '../env/node/this-program.ts'
+import { loadClientNames, loadClients, type LoadClientName } from './clients/load-clients.ts'
+import { NODES_MAX, PORTS_PER_CLUSTER } from './processes/nodes.ts'
+import type { ChaosOptions } from './options.ts'
+import { EXTRA_NODES, type Scenario } from './scenario.ts'
+import { scenarios } from './scenarios.ts'
+import { load } from './scenarios/load.ts'
+
+/** The raw option values from commander. */
+export interface ChaosArguments {
+  readonly nodes: string
+  readonly partitions: string
+  readonly replicas?: string
+  readonly acks: string
+  readonly client: string
+  readonly repeat: string
+  readonly minutes?: string
+  readonly seed?: string
+  readonly report?: string
+  readonly json?: boolean
+  readonly keep?: boolean
+  readonly port?: string
+  readonly bootstrap?: string
+  readonly faultCommand?: string
+}
+
+const NODES = [3, 5, 7]
+const PORT_FIRST = 19_000
+const PORT_LAST = 29_000
+/** The highest base port whose range still ends at or below 65535. */
+const PORT_HIGHEST = 65_536 - PORTS_PER_CLUSTER
+
+/** The options of a run, except its directory, which is created last. */
+export type ParsedChaosOptions = Omit<ChaosOptions, 'directory'>
+
+export async function parseChaosOptions(name: string | undefined, given: ChaosArguments): Promise<ParsedChaosOptions> {
+  const scenario = timed(scenarioOf(name, given), given)
+  const nodes = parseWholeNumber(given.nodes, '--nodes')
+  if (!NODES.includes(nodes)) throw usageError(`--nodes: ${nodes} is not 3, 5 or 7`)
+  const replicas = given.replicas === undefined ? nodes : parseWholeNumber(given.replicas, '--replicas', 1)
+  if (replicas > nodes && given.bootstrap === undefined) {
+    throw usageError(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
+  }
+  if (scenario.founders !== undefined) checkScalable(scenario, { nodes, replicas })
+  if (given.acks !== 'all' && given.acks !== '1') throw usageError(`--acks: ${given.acks} is not all or 1`)
+  const client = await clientOf(given.client)
+  const seed = given.seed === undefined ? Math.floor(Math.random() * 1e6) : parseWholeNumber(given.seed, '--seed')
+  const { program, args, text } = thisProgram()
+  const { bootstrap, faultCommand } = given
+  if (bootstrap !== undefined) parseAddresses(bootstrap, '--bootstrap')
+  return {
+    scenario,
+    nodes,
+    topic: bootstrap === undefined ? 'chaos' : `chaos-${Date.now().toString(36)}`,
+    partitions: parseWholeNumber(given.partitions, '--partitions', 1),
+    replicas,
+    acks: given.acks === '1' ? 1 : 'all',
+    client,
+    repeat: parseWholeNumber(given.repeat, '--repeat', 1),
+    seed,
+    command: commandLine(text, name, { ...given, seed: String(seed) }),
+    given: bootstrap === undefined ? undefined : { bootstrap, faultCommand },
+    program: [program, ...args],
+    portBase: bootstrap === undefined ? await portBase(given.port) : 0,
+  }
+}
+
+function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
+  if (given.faultCommand !== undefined && given.bootstrap === undefined) {
+    throw usageError('--fault-command requires --bootstrap')
+  }
+  if (given.bootstrap !== undefined && given.faultCommand === undefined) {
+    if (name === undefined) return load
+    throw usageError(
+      `${name} needs --fault-command to inject faults into an existing cluster; or omit ${name} to run the load without faults`,
+    )
+  }
+  const scenario = scenarios.find((known) => known.name === name)
+  if (scenario?.backedUp === true && given.bootstrap !== undefined) {
+    throw usageError(`${scenario.name} permanently destroys a cluster, so it starts its own: omit --bootstrap`)
+  }
+  if (scenario?.founders !== undefined && given.bootstrap !== undefined) {
+    throw usageError(`${scenario.name} needs a cluster whose size it controls, so it starts its own: omit --bootstrap`)
+  }
+  if (scenario !== undefined) return scenario
+  const names = scenarios.map((known) => known.name)
+  if (name === undefined) throw usageError(`which scenario? Choose one of ${names.join(', ')}`)
+  const near = nearestName(name, names)
+  const hint = near === undefined ? `choose one of ${names.join(', ')}` : `did you mean ${near}?`
+  throw usageError(`there is no scenario "${name}"; ${hint}`)
+}
+
+function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<ParsedChaosOptions, 'nodes' | 'replicas'>): void {
+  if (nodes + EXTRA_NODES > NODES_MAX) {
+    throw usageError(`--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`)
+  }
+  if (replicas < 3) {
+    throw usageError(`--replicas: ${name} kills nodes while replicas move; give at least 3`)
+  }
+}
+
+function timed(scenario: Scenario, { minutes }: ChaosArguments): Scenario {
+  if (minutes === undefined) return scenario
+  if (scenario.lasts !== true) throw usageError(`--minutes applies only to mixed; use --repeat for ${scenario.name}`)
+  const value = Number(minutes)
+  if (!(value > 0)) throw usageError(`--minutes: ${minutes} is not a positive number`)
+  return { ...scenario, roundMs: value * 60_000 }
+}
+
+async function clientOf(name: string): Promise<LoadClientName> {
+  const client = loadClientNames.find((known) => known === name)
+  if (client === undefined) {
+    throw usageError(`--client: unknown client ${name}; choose one of ${loadClientNames.join(', ')}`)
+  }
+  const missing = await loadClients[client].missing()
+  if (missing !== undefined) throw new Failure(`--client ${name}: ${missing}`)
+  return client
+}
+
+/** The command line that reproduces this run. It lists only options that differ from the defaults. */
+function commandLine(program: string, name: string | undefined, given: ChaosArguments): string {
+  const words = [program, 'chaos', ...(name === undefined ? [] : [name])]
+  const plain = [
+    ['--nodes', given.nodes, '3'],
+    ['--partitions', given.partitions, '6'],
+    ['--replicas', given.replicas],
+    ['--acks', given.acks, 'all'],
+    ['--client', given.client, 'chronik'],
+    ['--repeat', given.repeat, '1'],
+    ['--minutes', given.minutes],
+    ['--bootstrap', given.bootstrap],
+    ['--fault-command', given.faultCommand],
+    ['--seed', given.seed],
+  ] as const
+  for (const [flag, value, usual] of plain) {
+    if (value === undefined || value === usual) continue
+    words.push(flag, /^[\w.,:/-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`)
+  }
+  return words.join(' ')
+}
+
+/**
+ * Returns the first port of a range that appears to be free. The search starts at a range derived from the pid, because two runs that
+ * start at the same time would otherwise pick the same one.
+ */
+async function portBase(given: string | undefined): Promise<number> {
+  if (given !== undefined) {
+    const first = parseWholeNumber(given, '--port', 1)
+    if (first > PORT_HIGHEST) {
+      throw usageError(`--port: the nodes need ${PORTS_PER_CLUSTER} ports, so the first can be at most ${PORT_HIGHEST}`)
+    }
+    const taken = await takenPort(first)
+    if (taken === undefined) return first
+    throw new Failure(
+      `port ${taken} is in use; the nodes need ports ${first} to ${first + PORTS_PER_CLUSTER - 1}. ` +
+        `Change --port, or omit it to use free ports`,
+    )
+  }
+  const ranges = Math.floor((PORT_LAST - PORT_FIRST) / PORTS_PER_CLUSTER)
+  for (let i = 0; i < ranges; i++) {
+    const first = PORT_FIRST + ((process.pid + i) % ranges) * PORTS_PER_CLUSTER
+    if ((await takenPort(first)) === undefined) return first
+  }
+  throw new Failure(
+    `no range of ${PORTS_PER_CLUSTER} free ports between ${PORT_FIRST} and ${PORT_LAST}; give the first port of another range with --port`,
+  )
+}
+
+async function takenPort(first: number): Promise<number | undefined> {
+  for (let port = first; port < first + PORTS_PER_CLUSTER; port++) if (!(await isFree(port))) return port
+  return undefined
+}

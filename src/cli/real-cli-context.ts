@@ -1,0 +1,101 @@
+// The real I/O dependencies of the commands that talk to a cluster.
+
+import { RepeatableInput } from '../env/node/repeatable-input.ts'
+import { programProblem, startJob } from '../env/node/run-job.ts'
+import { onSignal } from '../env/node/signals.ts'
+import { NodeClock, NodeRandom, NodeTimers } from '../env/node/node-clock.ts'
+import { DiskError } from '../env/disk.ts'
+import { NodeDisk } from '../env/node/node-disk.ts'
+import { NodeNetwork } from '../env/node/node-network.ts'
+import { placePrivateFile } from '../env/node/private-file.ts'
+import { readSmallFile } from '../env/small-file.ts'
+import { readSecretFile } from '../env/node/secret-file.ts'
+import { terminalAsk } from './terminal/ask.ts'
+import { terminalAskSecret } from './terminal/ask-secret.ts'
+import type { CliContext, Output } from './cli-context.ts'
+import { usageError } from '../base/failure.ts'
+import { absolutePath } from './paths.ts'
+import { withTerminalText } from './terminal/terminal-text.ts'
+
+export function realCliContext(): CliContext {
+  const input = new StandardInput()
+  const absolute = (path: string): string => absolutePath(path, { workingDirectory: process.cwd() })
+  return withTerminalText<CliContext>({
+    environment: process.env,
+    env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
+    absolute,
+    readFile: async (path) => {
+      try {
+        return await readSmallFile(absolute(path), new NodeDisk())
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error
+        throw usageError(error.code === 'ENOENT' ? `there is no file ${path}` : error.message)
+      }
+    },
+    writeSecret: placePrivateFile,
+    input,
+    inputFile: RepeatableInput.ofStandardInput(),
+    stopInput: () => input.stop(),
+    inputIsTerminal: process.stdin.isTTY,
+    output: new StreamOutput(process.stdout),
+    say: (text) => {
+      process.stderr.write(`${text}\n`)
+    },
+    progress: process.stderr.isTTY
+      ? (text) => {
+          process.stderr.write(`\r\u001b[K${text}`)
+        }
+      : undefined,
+    ask: terminalAsk(),
+    askSecret: terminalAskSecret(),
+    readSecret: readSecretFile,
+    startJob,
+    programProblem,
+    onStop: (listener) => onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], listener),
+  })
+}
+
+class StandardInput {
+  #stopped = false
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
+    try {
+      for await (const chunk of process.stdin) yield Buffer.from(chunk)
+    } catch (error) {
+      if (!this.#stopped) throw error
+    }
+  }
+
+  stop(): void {
+    this.#stopped = true
+    process.stdin.destroy()
+  }
+}
+
+class StreamOutput implements Output {
+  readonly #stream: NodeJS.WriteStream
+  #closed = false
+
+  constructor(stream: NodeJS.WriteStream) {
+    this.#stream = stream
+    stream.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE') throw error
+      this.#closed = true
+    })
+  }
+
+  get isClosed(): boolean {
+    return this.#closed
+  }
+
+  write(text: string | Uint8Array): Promise<void> {
+    if (this.#closed) return Promise.resolve()
+    return new Promise((resolve) => {
+      this.#stream.write(text, (error) => {
+        // The `error` event comes later, and a consumer must not commit or accept these records meanwhile.
+        if (error !== null && error !== undefined) this.#closed = true
+        resolve()
+      })
+    })
+  }
+}

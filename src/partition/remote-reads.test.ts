@@ -1,0 +1,109 @@
+// A partition whose first records are only in tiered storage. Reads from there are transparent to consumers, only slower.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asOffset } from '../base/brand.ts'
+import { ObjectStoreError } from '../objects/object-store.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
+import { type StoredBytes, StoreError } from '../storage/store.ts'
+import type { PartitionFetchResult } from './fetch.ts'
+import { at, errorOf, produced, values } from './testing/partition-requests.ts'
+import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
+import { FakeRemoteLog } from './testing/fake-remote-log.ts'
+
+/** Ten batches of one record each. Offsets below 6 are in tiered storage, and those below 4 are only there. */
+async function tiered() {
+  const log = new ReplicatedLogDouble()
+  const writer = fixture({ log }).partition
+  for (let i = 0; i < 10; i++) {
+    // The second record has the largest timestamp.
+    const timestampsMs = [NOW_MS + (i === 1 ? 1 : i - 20)]
+    await produced(writer, batchOf([`${i}`], { timestampsMs })).completed
+  }
+  const older = new FakeRemoteLog(log, asOffset(6))
+  const { partition } = fixture({ log, older, config: { 'remote.storage.enable': true } })
+  assert.ok(await log.release(asOffset(4)))
+  return { log, older, partition }
+}
+
+async function elsewhere(
+  answer: PartitionFetchResult | Promise<PartitionFetchResult>,
+  bounds = { maxBytes: 1 << 20, minOneBatch: true },
+): Promise<PartitionFetchResult> {
+  const { error, records, highWatermark, readRemote } = await answer
+  assert.deepEqual([error, records, highWatermark], [ErrorCode.NONE, undefined, 10])
+  assert.ok(readRemote !== undefined, 'it is said to be here')
+  return readRemote(bounds)
+}
+
+test('locally deleted records are read from tiered storage, up to the local log start', async () => {
+  const { partition } = await tiered()
+  assert.deepEqual(await values(elsewhere(partition.fetch(at(0)))), ['0:0', '1:1', '2:2', '3:3'])
+  assert.deepEqual((await values(partition.fetch(at(4)))).length, 6)
+  const small = await elsewhere(partition.fetch(at(2)), { maxBytes: 1, minOneBatch: true })
+  assert.deepEqual([small.records?.next, small.logStart], [3, 0])
+  const none = await elsewhere(partition.fetch(at(2)), { maxBytes: 1, minOneBatch: false })
+  assert.equal(none.records, undefined)
+})
+
+test('records that are deleted locally during a read are read from tiered storage', async () => {
+  const { log, partition } = await tiered()
+  const { read } = log
+  log.read = (request) => {
+    void log.release(asOffset(6))
+    return Promise.resolve().then(() => read.call(log, request)) as unknown as StoredBytes
+  }
+  assert.deepEqual(await values(elsewhere(partition.fetch(at(4)))), ['4:4', '5:5'])
+})
+
+test('no object store error makes a client reset its offset', async () => {
+  const { log, older, partition } = await tiered()
+  for (const failure of [
+    new ObjectStoreError('unavailable', 'it is down'),
+    new ObjectStoreError('not-found', 'it is gone'),
+    new StoreError('offset-out-of-range', 'another list is in force'),
+    new StoreError('corrupt', 'damaged'),
+  ]) {
+    older.failure = failure
+    assert.equal(await errorOf(elsewhere(partition.fetch(at(0)))), ErrorCode.KAFKA_STORAGE_ERROR)
+  }
+  older.failure = undefined
+  const late = partition.fetch(at(0))
+  await log.advanceLogStart(asOffset(2))
+  assert.deepEqual(await values(elsewhere(late)), ['0:0', '1:1', '2:2', '3:3'])
+  assert.equal(await errorOf(partition.fetch(at(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
+})
+
+test('timestamp lookups cover both local and tiered records', async () => {
+  const { log, older, partition } = await tiered()
+  const offsetAt = async (timestampMs: number) => {
+    const found = await partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
+    return found.error === ErrorCode.NONE ? found.offset : `error ${found.error}`
+  }
+  assert.equal(await offsetAt(0), 0)
+  assert.equal(await offsetAt(NOW_MS - 18), 1)
+  assert.equal(await offsetAt(NOW_MS + 2), -1)
+  // The largest timestamp, the earliest local offset, the latest tiered offset, and the earliest offset pending upload.
+  assert.deepEqual([await offsetAt(-3), await offsetAt(-4)], [1, 4])
+  assert.deepEqual([await offsetAt(-5), await offsetAt(-6)], [5, 6])
+  // The local log start moves while the disk is searched.
+  const { seekTimestamp } = log
+  log.seekTimestamp = async (timestampMs, below) => {
+    void log.release(asOffset(6))
+    return seekTimestamp.call(log, timestampMs, below)
+  }
+  await log.advanceLogStart(asOffset(2))
+  assert.equal(await offsetAt(NOW_MS - 16), 4)
+  older.failure = new ObjectStoreError('unavailable', 'it is down')
+  assert.equal(await offsetAt(0), `error ${ErrorCode.KAFKA_STORAGE_ERROR}`)
+})
+
+test('a topic without tiered storage has no tiered or pending offsets', async () => {
+  const { log, older } = await tiered()
+  const { partition } = fixture({ log, older })
+  for (const timestampMs of [-5, -6]) {
+    const found = await partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
+    assert.deepEqual([found.error, found.offset, found.leaderEpoch], [ErrorCode.NONE, -1, -1])
+  }
+})

@@ -1,0 +1,259 @@
+// Local retention of tiered segments, and total retention across local disk and tiered storage.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
+import type { TopicConfigs } from '../../base/config/topic-configs.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import type { RemoteLog } from '../../replicated-log/remote-log.ts'
+import type { SegmentInfo } from '../../storage/store.ts'
+import { produced } from '../testing/partition-requests.ts'
+import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
+
+const SECOND = 1000
+
+/** A fake remote log with copies of the given segments. */
+class Bucket implements RemoteLog {
+  state: TierState | undefined
+  segments: readonly SegmentInfo[] = []
+  asked = 0
+  isDown = false
+  /** A hook that runs during each query. */
+  meanwhile = (): void => {}
+  abortedIn = () => Promise.resolve([])
+  verifiedUpTo: RemoteLog['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
+
+  keep(segments: readonly SegmentInfo[], end = 1): void {
+    this.segments = segments
+    this.state = {
+      epoch: asLeaderEpoch(1),
+      manifest: `manifest-${segments[0]?.baseOffset}-${segments.length}`,
+      start: segments[0]?.baseOffset ?? asOffset(0),
+      end: { epoch: asLeaderEpoch(end), offset: segments.at(-1)?.endOffset ?? asOffset(0) },
+      segments: segments.length,
+      bytes: segments.reduce((bytes, segment) => bytes + segment.bytes, 0),
+    }
+  }
+
+  async oldest(wanted: (segment: SegmentInfo) => boolean): Promise<readonly SegmentInfo[]> {
+    this.asked++
+    await Promise.resolve()
+    if (this.isDown) throw new ObjectStoreError('unavailable', 'the store is down')
+    // Simulates a manifest that was replaced before it was fully read.
+    for (const segment of this.segments.slice(0, 2)) wanted(segment)
+    const last = this.segments.findIndex((segment) => !wanted(segment))
+    this.meanwhile()
+    return last < 0 ? this.segments : this.segments.slice(0, last)
+  }
+
+  read = () => Promise.reject(new Error('nobody reads here'))
+  seekTimestamp = () => Promise.reject(new Error('nobody reads here'))
+  maxTimestampMs = () => Promise.reject(new Error('nobody reads here'))
+}
+
+/** Five segments of one record each, a second apart, and an empty one; the bucket has the first `copied`. */
+async function tiered(copied: number, config: Partial<TopicConfigs>) {
+  const bucket = new Bucket()
+  const { log, clock, partition } = fixture({
+    older: bucket,
+    config: { 'remote.storage.enable': true, 'retention.ms': -1, ...config },
+  })
+  for (let i = 0; i < 5; i++) {
+    await produced(partition, batchOf([`${i}`], { timestampsMs: [NOW_MS + i * SECOND] })).completed
+    log.roll()
+  }
+  bucket.keep(log.segments().slice(0, copied))
+  const size = log.segments()[0]?.bytes ?? 0
+  const starts = (): readonly [number, number] => [log.logStart, log.localStart]
+  return { log, clock, partition, bucket, size, starts }
+}
+
+test('tiered segments are deleted locally once they are past local.retention.ms', async () => {
+  const { clock, partition, starts } = await tiered(3, { 'local.retention.ms': 2 * SECOND })
+  clock.stall(3 * SECOND)
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 1])
+  clock.stall(1000 * SECOND)
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 3])
+  assert.equal(await partition.applyRetention(), false)
+})
+
+test('local deletion follows local.retention.bytes or the overall limit, on followers too', async () => {
+  const first = await tiered(4, {})
+  first.partition.config = { ...first.partition.config, 'local.retention.bytes': 3 * first.size }
+  first.log.loseLeadership()
+  assert.equal(await first.partition.applyRetention(), true)
+  assert.deepEqual(first.starts(), [0, 2])
+
+  const { log, clock, partition, starts } = await tiered(4, { 'retention.ms': 3 * SECOND })
+  log.loseLeadership()
+  clock.stall(5 * SECOND)
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 2])
+})
+
+test('no segment is deleted locally unless tiered storage certainly has it', async () => {
+  const { log, clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
+  const keep = async (why: string) => {
+    assert.equal(await partition.applyRetention(), false, why)
+    assert.deepEqual(starts(), [0, 0], why)
+  }
+  clock.stall(1000 * SECOND)
+  const { config } = partition
+  partition.config = { ...config, 'remote.log.copy.disable': true }
+  await keep('copying is disabled')
+  partition.config = { ...config, 'remote.storage.enable': false }
+  await keep('tiering is disabled')
+  partition.config = config
+  const all = bucket.segments
+  bucket.keep(all, 2)
+  await keep('after a loss, other records stand there')
+  bucket.keep(all.slice(1))
+  await keep('the bucket begins later')
+  bucket.state = undefined
+  await keep('there is nothing in the bucket')
+  log.releases = false
+  bucket.keep(all)
+  await keep('the log does not do it')
+  log.releases = true
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 3])
+})
+
+test('a full disk deletes half of its tiered segments, and then half of the rest', async () => {
+  const { log, partition, bucket, starts } = await tiered(4, { 'local.retention.ms': -1 })
+  const all = bucket.segments
+  bucket.keep(all, 2)
+  await partition.freeDiskSpace()
+  assert.deepEqual(starts(), [0, 0])
+  bucket.keep(all)
+  log.loseLeadership()
+  for (const start of [2, 3, 4, 4]) {
+    await partition.freeDiskSpace()
+    assert.deepEqual(starts(), [0, start])
+  }
+})
+
+test('retention counts a segment that is both local and tiered once', async () => {
+  const { partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [0, 4])
+  const keeping = async (bytes: number) => {
+    partition.config = { ...partition.config, 'retention.bytes': bytes }
+    return partition.applyRetention()
+  }
+  assert.equal(await keeping(4 * size + 1), false)
+  assert.equal(await keeping(4 * size), true)
+  assert.deepEqual(starts(), [1, 4])
+  // The manifest is not updated yet, but deleted segments must not count towards the retained size.
+  assert.equal(await keeping(4 * size), false)
+  assert.equal(await keeping(3 * size), true)
+  assert.deepEqual(starts(), [2, 4])
+  bucket.keep(bucket.segments.slice(2))
+  assert.equal(await keeping(3 * size), false)
+  assert.deepEqual(starts(), [2, 4])
+})
+
+test('a segment that is listed twice from tiered storage counts once', async () => {
+  const { partition, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  partition.config = { ...partition.config, 'retention.bytes': 2 * size }
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [3, 4])
+})
+
+test('a partly tiered segment counts only in tiered storage', async () => {
+  const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await produced(partition, batchOf(['5'])).completed
+  await produced(partition, batchOf(['6'])).completed
+  assert.deepEqual(log.segments().at(-1)?.bytes, 2 * size)
+  // Uploaded by another leader, whose segment boundaries differed.
+  const last = { baseOffset: asOffset(4), endOffset: asOffset(6), maxTimestampMs: NOW_MS }
+  bucket.keep([...bucket.segments, { ...last, bytes: 2 * size }])
+  partition.config = { ...partition.config, 'retention.bytes': 5 * size }
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [1, 5])
+})
+
+test('time retention deletes tiered segments first, and queries the store only when one may be due', async () => {
+  const { clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
+  clock.stall(5 * SECOND)
+  partition.config = { ...partition.config, 'retention.ms': 6 * SECOND }
+  await partition.applyRetention()
+  assert.deepEqual([starts(), bucket.asked], [[0, 3], 1])
+  clock.stall(SECOND)
+  await partition.applyRetention()
+  assert.deepEqual([starts(), bucket.asked], [[0, 3], 1])
+  clock.stall(SECOND)
+  await partition.applyRetention()
+  assert.deepEqual([starts(), bucket.asked], [[1, 3], 2])
+  clock.stall(1000 * SECOND)
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [5, 5])
+})
+
+test('while uploads fail, the disk keeps exactly what retention requires', async () => {
+  const { clock, partition, bucket, starts } = await tiered(0, {
+    'retention.ms': 10 * SECOND,
+    'local.retention.ms': SECOND,
+    'local.retention.bytes': 0,
+  })
+  bucket.state = undefined
+  bucket.isDown = true
+  clock.stall(10 * SECOND)
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 0])
+  clock.stall(2 * SECOND)
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [2, 2])
+})
+
+test('if local data alone exceeds the limit, retention works without the object store', async () => {
+  const { partition, bucket, size, starts } = await tiered(2, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  bucket.isDown = true
+  partition.config = { ...partition.config, 'retention.bytes': 4 * size }
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 2])
+  partition.config = { ...partition.config, 'retention.bytes': 2 * size }
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [3, 3])
+})
+
+test('nothing is deleted on uncertain information', async () => {
+  const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  partition.config = { ...partition.config, 'retention.bytes': 2 * size }
+  const { state, segments } = bucket
+  bucket.state = undefined
+  assert.equal(await partition.applyRetention(), false)
+  bucket.keep(segments.slice(0, 3))
+  assert.equal(await partition.applyRetention(), false)
+  bucket.state = state
+  bucket.meanwhile = () => bucket.keep(segments)
+  bucket.keep(segments.slice(0, 4))
+  bucket.state = { ...bucket.state!, manifest: 'another' }
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 4])
+  bucket.meanwhile = () => log.loseLeadership()
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 4])
+})
+
+test('DeleteRecords works below and above the local log start', async () => {
+  const { partition, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  const deleted = async (to: number): Promise<Offset | number> => (await partition.deleteRecords(to)).logStart
+  assert.deepEqual([await deleted(2), starts()], [2, [2, 4]])
+  assert.deepEqual([await deleted(5), starts()], [5, [5, 5]])
+})
+
+test('during a restore, uploaded segments leave the disk and nothing expires', async () => {
+  const { clock, partition, starts } = await tiered(3, { 'retention.ms': SECOND })
+  partition.config = { ...partition.config, 'chronik.restoring': true }
+  clock.stall(1000 * SECOND)
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 3])
+})

@@ -1,0 +1,113 @@
+// Restores the committed offsets of consumer groups and the start offsets of share groups, topic by topic once its records are there.
+
+import type { OffsetsOfGroup } from '../backup/chunk-index.ts'
+import type { OpenBackup } from '../backup/open-backup.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
+import { KafkaError } from '../client/client-error.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { Coordinator } from '../client/coordinator.ts'
+import { commitOffsets, NO_MEMBER } from '../client/consumer/group-offsets.ts'
+import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { ZERO_UUID } from '../protocol/schema.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
+import { TopicNotRestored } from './restore-failures.ts'
+import { forEachPipelined } from './pipelined.ts'
+
+/** One group's offsets in one topic. */
+interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
+  /** The topic's name after the restore. */
+  readonly topic: string
+  readonly partitions: OffsetsOfGroup['topics'][number]['partitions']
+}
+
+type RestoredTopic = Pick<TopicToRestore, 'name' | 'formerName' | 'formerId'>
+
+/** Errors that skip one group without failing the restore, each with text that completes "the group …". */
+const REFUSALS: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.UNKNOWN_MEMBER_ID, 'has active members'],
+  [ErrorCode.NON_EMPTY_GROUP, 'has active members'],
+  [ErrorCode.GROUP_ID_NOT_FOUND, 'is another type of group in this cluster'],
+])
+
+const ERRORS_SHOWN = 10
+
+/** Throws ObjectStoreError. */
+export async function* offsetsOfTopics(
+  backup: Pick<OpenBackup, 'committedOffsets'>,
+  restored: readonly RestoredTopic[],
+): AsyncGenerator<TopicOffsets> {
+  const byFormerName = new Map(restored.map((topic) => [topic.formerName, topic]))
+  for await (const { group, isShareGroup, topics } of backup.committedOffsets()) {
+    for (const { name, topicId, partitions } of topics) {
+      const topic = byFormerName.get(name)
+      if (topic === undefined || partitions.length === 0) continue
+      // The offsets are older than the metadata, and may be those of a deleted topic with the same name.
+      if (topicId !== ZERO_UUID && topicId !== topic.formerId) continue
+      yield { group, isShareGroup, topic: topic.name, partitions }
+    }
+  }
+}
+
+export class GroupOffsetsRestorer {
+  readonly #cluster: Cluster
+  readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
+  readonly #coordinators = new Map<string, Coordinator>()
+  readonly #restored = new Set<string>()
+  /** Groups whose offsets the cluster rejected, each with text that completes "the group …". */
+  readonly refused = new Map<string, string>()
+
+  private constructor(cluster: Cluster, offsets: readonly TopicOffsets[]) {
+    this.#cluster = cluster
+    this.#byTopic = Map.groupBy(offsets, ({ topic }) => topic)
+  }
+
+  static async of(
+    backup: Pick<OpenBackup, 'committedOffsets'>,
+    cluster: Cluster,
+    topics: readonly RestoredTopic[],
+  ): Promise<GroupOffsetsRestorer> {
+    const offsets: TopicOffsets[] = []
+    for await (const one of offsetsOfTopics(backup, topics)) offsets.push(one)
+    return new GroupOffsetsRestorer(cluster, offsets)
+  }
+
+  /** The number of groups whose offsets were restored. */
+  get restored(): number {
+    return this.#restored.size
+  }
+
+  /**
+   * Restores all groups' offsets for one topic. `ends` are its partitions' log end offsets. Throws RequestError, and TopicNotRestored
+   * after the other groups are done: a group admitted without its offsets would skip records or read them all again.
+   */
+  async restore(topic: string, ends: readonly number[]): Promise<void> {
+    const errors: string[] = []
+    await forEachPipelined(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
+      // The leader epochs are another cluster's, so none is sent. Clamp to the log end, because a higher offset, which backups of
+      // version 0.2.0 can have, would reset the group.
+      const offsets = partitions.map(({ partition, offset, metadata }) => ({
+        topic,
+        partition,
+        metadata,
+        offset: Math.min(offset, ends[partition] ?? 0),
+      }))
+      const coordinator = getOrInsert(this.#coordinators, group, () => new Coordinator(this.#cluster, group))
+      try {
+        const { requestTimeoutMs } = this.#cluster
+        if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
+        else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
+        this.#restored.add(group)
+      } catch (error) {
+        // Give up on an unavailable coordinator, because every further group would wait just as long.
+        if (!(error instanceof KafkaError) || error.retriable) throw error
+        const reason = REFUSALS.get(error.code)
+        if (reason === undefined) errors.push(error.message)
+        else this.refused.set(group, reason)
+      }
+    })
+    if (errors.length === 0) return
+    const more = errors.length > ERRORS_SHOWN ? [`and ${errors.length - ERRORS_SHOWN} more`] : []
+    throw new TopicNotRestored([...errors.toSorted().slice(0, ERRORS_SHOWN), ...more].join('; '))
+  }
+}

@@ -1,0 +1,105 @@
+// Tracks whether all of a node's replicas have been in sync once since startup, for `/readyz?in-sync`, on which a rolling restart
+// waits. Queries are served from memory, because a node may hold tens of thousands of replicas. Polling stops once the condition is
+// met.
+
+import type { Readiness } from '../admin/cluster-admin.ts'
+import type { LogId } from '../base/brand.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
+import type { Clock, Timers } from '../env/env.ts'
+import { RetryLoop } from '../env/retry.ts'
+import { Turns } from '../env/turns.ts'
+import type { CleanupStack } from './cleanup-stack.ts'
+import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
+
+/** Leaders report lagging replicas twice a second. */
+const CHECK_INTERVAL_MS = 600
+/** After this many checks, all replicas are rechecked and not only the missing ones, because topics may have been deleted. */
+const CHECKS_PER_ROUND = 10
+/**
+ * The number of consecutive checks in which all replicas must be in sync. A new leader treats all replicas as in sync for a second,
+ * and reports lagging ones half a second later, so the checks must span longer than that.
+ */
+const CONFIRMING_CHECKS = 4
+/** A partition that is leaderless for this long is missing more than this node, so readiness stops waiting for it. */
+const LEADERLESS_MS_MAX = 30_000
+
+export interface InitialSyncWatchOptions extends ReplicaHolder {
+  readonly closing: CleanupStack
+  readonly env: { readonly clock: Clock; readonly timers: Timers }
+}
+
+export class InitialSyncWatch {
+  readonly #options: InitialSyncWatchOptions
+  /** The replicas held at startup. Later ones start in sync, and would block readiness if topics were created continuously. */
+  readonly #held = new Set<LogId>()
+  /** When each log was first seen without a leader. */
+  readonly #leaderlessSinceMs = new Map<LogId, number>()
+  #reached = false
+  #missing: readonly HeldReplica[] = []
+  readonly #closing = new AbortController()
+
+  private constructor(options: InitialSyncWatchOptions) {
+    this.#options = options
+  }
+
+  static watch(options: InitialSyncWatchOptions): InitialSyncWatch {
+    const watch = new InitialSyncWatch(options)
+    options.closing.add('once in sync', () => watch.close())
+    void watch.#run()
+    return watch
+  }
+
+  readiness(): Readiness {
+    if (this.#reached) return { ready: true }
+    const [first] = this.#missing
+    const reason =
+      first === undefined
+        ? 'it is checking whether its replicas are in sync'
+        : `${this.#missing.length} of its replicas are not in sync yet, such as ${first.name}`
+    return { ready: false, reason }
+  }
+
+  close(): void {
+    this.#closing.abort()
+  }
+
+  async #run(): Promise<void> {
+    for await (const { id } of this.#each(heldReplicas(this.#options))) this.#held.add(id)
+    const loop = new RetryLoop(this.#options.env, { delay: CHECK_INTERVAL_MS, signal: this.#closing.signal })
+    for (let inSync = 0; ;) {
+      this.#missing = await this.#missingAmong(heldReplicas(this.#options))
+      inSync = this.#missing.length === 0 ? inSync + 1 : 0
+      if (inSync === CONFIRMING_CHECKS || !(await loop.again())) break
+      for (let look = 1; look < CHECKS_PER_ROUND && this.#missing.length > 0; look++) {
+        this.#missing = await this.#missingAmong(this.#missing)
+        if (!(await loop.again())) return
+      }
+    }
+    this.#reached = !this.#closing.signal.aborted
+  }
+
+  async #missingAmong(replicas: Iterable<HeldReplica>): Promise<readonly HeldReplica[]> {
+    const missing: HeldReplica[] = []
+    for await (const replica of this.#each(replicas)) {
+      if (this.#closing.signal.aborted) break
+      if (this.#held.has(replica.id) && !this.#isInSync(replica)) missing.push(replica)
+    }
+    return missing
+  }
+
+  #each(replicas: Iterable<HeldReplica>): AsyncIterable<HeldReplica> {
+    return new Turns(this.#options.env.timers).each(replicas)
+  }
+
+  #isInSync({ id, replicas }: HeldReplica): boolean {
+    const { nodeId, node, env } = this.#options
+    const inSync = node.isr.surelyInSync(id, replicas)
+    if (inSync !== undefined) {
+      this.#leaderlessSinceMs.delete(id)
+      return inSync.includes(nodeId)
+    }
+    const nowMs = env.clock.monotonicMs()
+    const sinceMs = getOrInsert(this.#leaderlessSinceMs, id, () => nowMs)
+    return nowMs - sinceMs >= LEADERLESS_MS_MAX
+  }
+}

@@ -1,0 +1,68 @@
+// A share partition's statistics for operators: the share coordinator's durable state, combined with what the partition's leader knows.
+
+import type { ErrorCode } from '../protocol/error-codes.ts'
+import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
+import type { ShareLeaderStats } from './leader-rpc.ts'
+import type { DeliveryTotals } from './state/share-state.ts'
+import type { ShareStateReport } from './state/state-commands.ts'
+
+/** Counts are in offsets, minus known markers. They are -1 if the start offset is not chosen yet or the leader did not respond. */
+export interface SharePartitionStats extends ShareTopicPartition, DeliveryTotals {
+  readonly topic: string
+  /** Clamped to the log start offset, because the stored start offset follows it only while the group has consumers. */
+  readonly startOffset: number
+  readonly leaderEpoch: number
+  /** The high watermark. */
+  readonly endOffset: number
+  /** Unfinished records: the sum of `waiting`, `inFlight` and `awaitingDeadLetter`. */
+  readonly lag: number
+  /** Records awaiting delivery or redelivery, including those in a back-off. */
+  readonly waiting: number
+  /** Records locked by consumers. */
+  readonly inFlight: number
+  readonly awaitingDeadLetter: number
+  /** Why dead letters can't be written now. */
+  readonly deadLetterError: string | null
+}
+
+export interface ShareGroupStats {
+  /** An error from a share coordinator. If there is one, `partitions` is empty. */
+  readonly errorCode: ErrorCode
+  /** The partitions that the group has state for, sorted by topic name and partition. */
+  readonly partitions: readonly SharePartitionStats[]
+}
+
+export function shareLag(
+  { startOffset, deliveryCompleteCount }: Pick<ShareStateReport, 'startOffset' | 'deliveryCompleteCount'>,
+  { logStartOffset, endOffset, skipped }: Pick<ShareLeaderStats, 'logStartOffset' | 'endOffset' | 'skipped'>,
+): number {
+  if (startOffset < 0 || endOffset < 0) return -1
+  // Take the maximum, not the sum, because completed offsets may include deleted offsets and markers.
+  const doneCount = Math.max(deliveryCompleteCount, logStartOffset - startOffset, skipped)
+  return Math.max(0, endOffset - startOffset - doneCount)
+}
+
+export function sharePartitionStatsOf(
+  topic: string,
+  state: ShareStateReport,
+  leader: ShareLeaderStats,
+): SharePartitionStats {
+  const { topicId, partition, leaderEpoch, archivingCount, totals } = state
+  const startOffset = state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
+  const { endOffset, inFlight, deadLetterError } = leader
+  const lag = shareLag(state, leader)
+  return {
+    topicId,
+    topic,
+    partition,
+    startOffset,
+    leaderEpoch,
+    endOffset,
+    lag,
+    inFlight,
+    waiting: lag < 0 ? -1 : Math.max(0, lag - inFlight - archivingCount),
+    awaitingDeadLetter: archivingCount,
+    ...totals,
+    deadLetterError,
+  }
+}

@@ -1,0 +1,103 @@
+// Tests read-ahead for sequential readers, and when its result must be discarded.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { ReadAheadCache } from './read-ahead.ts'
+import { SMALL_LOG } from '../testing/batches.ts'
+import { append, create, position, StoreTestMachine } from '../testing/world.ts'
+
+const MIB = 1 << 20
+/** A read size that fits one batch. */
+const STEP_BYTES = 4000
+
+/** Sets up a segment with six batches, of which a reader has read two, and waits until the disk is idle. */
+async function afterTwoSteps(readAheadBytesMin = STEP_BYTES) {
+  const world = new StoreTestMachine()
+  const store = await world.open({ tailCacheBytes: 0, readAheadBytesMin })
+  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: MIB })
+  const batches = Array.from({ length: 6 }, () => append(log, 3000))
+  await world.do(store.flush())
+  await world.pass(100)
+  const read = async (from: number, { below = 6, maxBytes = STEP_BYTES } = {}) => {
+    const request = { from: asOffset(from), below: asOffset(below), maxBytes }
+    const { chunks } = await world.do(Promise.resolve(log.read(request)))
+    return new Uint8Array(Buffer.concat(chunks))
+  }
+  const diskReads = () =>
+    world.disk.calls.filter(({ operation, path }) => operation === 'read' && path.endsWith('.log'))
+  await read(0)
+  world.disk.calls.length = 0
+  await read(1)
+  await world.pass(100)
+  return { world, store, log, batches, read, diskReads }
+}
+
+test('a sequential reader is served from read-ahead, and no byte is read twice', async () => {
+  const { world, batches, read, diskReads } = await afterTwoSteps()
+  assert.equal(diskReads().length, 2)
+  world.disk.holds = ({ operation }) => operation === 'read'
+  assert.deepEqual(await read(2), batches[2])
+  world.disk.release()
+  for (const at of [3, 4, 5]) assert.deepEqual(await read(at), batches[at])
+  await world.pass(100)
+  assert.equal(diskReads().length, 5)
+})
+
+test('small reads trigger no read-ahead', async () => {
+  const { diskReads } = await afterTwoSteps(STEP_BYTES + 1)
+  assert.equal(diskReads().length, 1)
+})
+
+test('read-ahead data is discarded after a truncation', async () => {
+  const { world, store, log, read } = await afterTwoSteps()
+  log.truncate(position(1, 2))
+  log.startEpoch(asLeaderEpoch(2))
+  const replacement = append(log, 3000)
+  await world.do(store.flush())
+  await world.pass(100)
+  assert.deepEqual(await read(2), replacement)
+})
+
+function waiting() {
+  const world = new StoreTestMachine()
+  const reads = new ReadAheadCache(world.env.timers, 1)
+  const request = { from: asOffset(0), below: asOffset(9), maxBytes: MIB }
+  const begin = ({ isStale = false, fails = false } = {}) => {
+    const hint = { segment: asOffset(0), offset: asOffset(0), position: 0 }
+    const result = { read: { chunks: [], bytes: 0, next: asOffset(5) }, hint }
+    const read = () => (fails ? Promise.reject(new Error('EIO')) : Promise.resolve(result))
+    reads.begin(hint, { request, bytes: MIB, isStale: () => isStale, read })
+    return async (other = {}) => (await reads.take(hint, { ...request, ...other })) === result
+  }
+  return { world, reads, begin }
+}
+
+test('read-ahead data is served once, and only to a matching request', async () => {
+  const { begin } = waiting()
+  const take = begin()
+  assert.deepEqual([await take(), await take()], [true, false])
+  assert.equal(await begin()({ below: 5 }), true)
+  assert.equal(await begin()({ below: 4 }), false)
+  assert.equal(await begin()({ maxBytes: 1 }), false)
+  assert.equal(await begin({ isStale: true })(), false)
+  assert.equal(await begin({ fails: true })(), false)
+})
+
+test('read-ahead holds at most 16 MB, and only unclaimed data expires', async () => {
+  const { world, begin } = waiting()
+  const takes = Array.from({ length: 17 }, () => begin())
+  assert.equal(await takes[16]!(), false)
+  assert.equal(await takes[0]!(), true)
+  await world.pass(2_001)
+  const later = [begin(), begin()]
+  assert.equal(await takes[1]!(), false)
+  for (const take of later) assert.equal(await take(), true)
+})
+
+test('nothing is read ahead once the store closes', async () => {
+  const { reads, begin } = waiting()
+  const before = begin()
+  reads.close()
+  assert.deepEqual([await before(), await begin()()], [false, false])
+})

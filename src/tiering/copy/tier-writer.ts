@@ -1,0 +1,383 @@
+// Maintains one partition's tiered data as its leader in one epoch: uploads sealed segments, and drops those below the log start
+// offset. Each change has three steps: write the objects, write a manifest that lists them, then commit that manifest in the
+// metadata. A change that fails or loses to another leader leaves the committed manifest as it was, and some objects to delete.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type LeaderEpoch } from '../../base/brand.ts'
+import { EpochTable } from '../../base/epoch-table.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import type { Env } from '../../env/env.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { StoreError } from '../../storage/store.ts'
+import type { CopyLag } from './copy-metrics.ts'
+import type { DelayedObjectDeleter } from '../clean/delayed-deleter.ts'
+import { CommittedLogStart } from './committed-log-start.ts'
+import type { Manifest, TieredSegment } from '../manifest.ts'
+import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
+import { LogChanged } from './segment-body.ts'
+import { type SegmentPartToUpload, type LogTransactions, SegmentUpload } from './segment-upload.ts'
+import {
+  emptyManifest,
+  objectsOfSegment,
+  type TieredLogView,
+  withoutLostSegments,
+  withoutExpiredSegments,
+  withSegments,
+} from '../tier-drafts.ts'
+import { TIER_LIMITS, type TierLimits } from '../tier-limits.ts'
+import type { TierLists } from '../tier-list.ts'
+import type { TierIntervals } from '../tier-intervals.ts'
+import { type LostRecords, type CommittedManifest, TierManifests } from '../tier-manifests.ts'
+import type { TierRegister } from '../tier-register.ts'
+
+const NOT_IDLE = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
+
+/** Thrown when this replica no longer leads in the epoch, or the node is stopping. */
+export class CopyingOver extends Error {
+  override readonly name = 'CopyingOver'
+}
+
+/** The parts of a replica's log that uploading needs. */
+export type UploadableLog = Pick<
+  ReplicatedLog,
+  | 'advanceLogStart'
+  | 'epochs'
+  | 'highWatermark'
+  | 'id'
+  | 'localStart'
+  | 'logEnd'
+  | 'logStart'
+  | 'read'
+  | 'role'
+  | 'segments'
+  | 'snapshots'
+>
+
+export interface TierWriterOptions {
+  readonly env: Pick<Env, 'clock' | 'random' | 'log'>
+  readonly clusterId: string
+  readonly topic: string
+  readonly log: UploadableLog
+  readonly transactions: LogTransactions
+  readonly epoch: LeaderEpoch
+  readonly store: Pick<ObjectStore, 'list' | 'put'>
+  readonly lists: TierLists
+  readonly register: TierRegister
+  readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
+  /** The rate limiter. Awaited with the number of bytes after each read. */
+  readonly pace: (bytes: number) => Promise<void>
+  readonly onCopied: (segment: TieredSegment) => void
+  readonly limits?: TierLimits
+  readonly times: Pick<TierIntervals, 'deletionMs' | 'restMs' | 'startMs'>
+}
+
+export class TierWriter {
+  readonly #options: TierWriterOptions
+  readonly #upload: SegmentUpload
+  readonly #manifests: TierManifests
+  readonly #limits: TierLimits
+  readonly #heldStart: CommittedLogStart
+  /** Segments that are uploaded but not in the committed manifest yet. They start where that manifest ends. */
+  #copied: readonly TieredSegment[] = []
+  /** The first readable offset of the first segment in `#copied`. */
+  #copiedFrom = asOffset(0)
+  /** Caches that no segment was ready at the last stable offset `upTo`. It expires, because a log may roll a segment without an append. */
+  #idle = NOT_IDLE
+  #isOver = false
+
+  constructor(options: TierWriterOptions) {
+    this.#options = options
+    const { log, epoch, env, store, pace, disposal } = options
+    const names = new TierObjectNamer(tieredPartitionOf(log.id), epoch, env.random)
+    this.#limits = options.limits ?? TIER_LIMITS
+    this.#heldStart = new CommittedLogStart(log)
+    const check = (): void => this.#requireLeadership()
+    this.#manifests = new TierManifests({ ...options, limits: this.#limits, names, check })
+    this.#upload = new SegmentUpload({
+      log,
+      transactions: options.transactions,
+      store,
+      names,
+      pace: async (bytes) => {
+        await pace(bytes)
+        this.#requireLeadership()
+      },
+      onFailed: (names) => disposal.delete(names),
+    })
+  }
+
+  /** True while this replica is the established leader in the writer's epoch. */
+  get leads(): boolean {
+    const { log, epoch } = this.#options
+    const { role } = log
+    if (this.#isOver || role.kind !== 'leader' || role.epoch !== epoch) return false
+    // A tier state from a later epoch means this leader is deposed. Records in it that this log lacks are not data loss.
+    return role.established && (this.#state()?.epoch ?? epoch) <= epoch
+  }
+
+  /** Whether `run` has work to do. `copies` is false if uploads of further segments are disabled. */
+  isDue(copies: boolean): boolean {
+    const logStart = this.#heldStart.offset
+    const state = this.#state()
+    const manifests = this.#manifests
+    if (manifests.hasPendingChange || (state?.manifest ?? null) !== (manifests.name ?? null)) return true
+    if (state !== undefined) {
+      if (!this.#holds(state)) return true
+      if (logStart > state.start && state.segments > 0) {
+        const isPassed = manifests.firstEnd === undefined || logStart >= manifests.firstEnd
+        if (isPassed ? manifests.droppable > 0 : this.#isStartLate()) return true
+      }
+    }
+    return copies && (this.#copied.length > 0 || this.#hasNext())
+  }
+
+  /** Whether a segment is ready for upload. Most of ten thousand partitions are idle, so their segments are checked only occasionally. */
+  #hasNext(): boolean {
+    const { clock } = this.#options.env
+    const stable = this.#options.transactions.lastStableOffset
+    if (stable === undefined) return false
+    const { upTo, untilMs } = this.#idle
+    if (stable === upTo && clock.monotonicMs() < untilMs) return false
+    if (this.#next() !== undefined) return true
+    // A segment may be rolled by time, without a new record. The longer the partition is idle, the less often that is checked.
+    const nowMs = clock.monotonicMs()
+    const sinceMs = stable === upTo ? this.#idle.sinceMs : nowMs
+    const restMs = Math.min((nowMs - sinceMs) / 2, this.#options.times.restMs)
+    this.#idle = { upTo: stable, sinceMs, untilMs: nowMs + restMs }
+    return false
+  }
+
+  /**
+   * Does one unit of work, up to a committed manifest change. Returns false if there was nothing to do. Throws ObjectStoreError,
+   * StoreError, `LogChanged`, `Unsettled`, `Overtaken` and `CopyingOver`. Segments uploaded before a failure are not uploaded again.
+   */
+  async run(copies: boolean): Promise<boolean> {
+    this.#requireLeadership()
+    if (this.#manifests.hasPendingChange) {
+      await this.#manifests.settle()
+      return true
+    }
+    let inForce: CommittedManifest | undefined
+    try {
+      inForce = await this.#loadManifest()
+    } catch (error) {
+      const isGone = error instanceof ObjectStoreError && error.code === 'not-found'
+      const found = isGone ? await this.#manifests.replaceMissing() : undefined
+      if (found === undefined) throw error
+      await this.#followStart(found)
+      return true
+    }
+    if (inForce?.isGone === true) return this.#commitManifest(inForce, inForce.list.manifest)
+    if (inForce !== undefined && !this.#holds(inForce.list.manifest)) return this.#cut(inForce)
+    if (!copies) return this.#advanceManifest(inForce)
+    try {
+      await this.#copy()
+    } catch (error) {
+      // If one segment cannot be read, still commit the ones uploaded before it.
+      const isLocal = error instanceof StoreError || error instanceof LogChanged
+      if (isLocal && this.leads) await this.#advanceManifest(inForce)
+      throw error
+    }
+    return this.#advanceManifest(inForce)
+  }
+
+  /** The partition's name for log messages. */
+  get name(): string {
+    return `${this.#options.topic}-${tieredPartitionOf(this.#options.log.id).partition}`
+  }
+
+  /** Counts the closed segments that are not uploaded yet. */
+  lag(): CopyLag {
+    const { log, topic } = this.#options
+    const end = this.#copied.at(-1)?.to ?? this.#state()?.end.offset ?? 0
+    let [segments, bytes] = [0, 0]
+    for (const segment of log.segments().slice(0, -1)) {
+      if (segment.endOffset <= end) continue
+      segments++
+      bytes += segment.bytes
+    }
+    return { topic, segments, bytes }
+  }
+
+  /** Makes a running `run` stop at its next step. */
+  stop(): void {
+    this.#isOver = true
+  }
+
+  /** Must not be called during `run`. Deletes uncommitted objects once they can no longer be committed. */
+  end(): void {
+    this.#isOver = true
+    this.#manifests.abandon()
+    this.#dropCopied()
+  }
+
+  // The committed tier state.
+
+  #state(): TierState | undefined {
+    return this.#options.register.stateOf(this.#options.log.id)
+  }
+
+  #requireLeadership(): void {
+    if (!this.leads) throw new CopyingOver('leadership was lost, or the node is stopping')
+  }
+
+  #view(): TieredLogView {
+    const { log } = this.#options
+    return {
+      start: this.#heldStart.offset,
+      localStart: asOffset(log.localStart),
+      end: log.logEnd.offset,
+      epochs: new EpochTable(log.epochs.entries),
+    }
+  }
+
+  /** Whether the log contains the tier's end position. Trivially true once the log start offset has passed it. */
+  #holds({ end }: Pick<Manifest, 'end'>): boolean {
+    const { log } = this.#options
+    return end.offset < log.logStart || log.epochs.holds(end, log.logEnd.offset)
+  }
+
+  #isStartLate(): boolean {
+    return this.#options.env.clock.monotonicMs() - this.#manifests.changedMs > this.#options.times.startMs
+  }
+
+  /** The fields that identify this partition in a manifest. */
+  get #names(): Parameters<typeof emptyManifest>[0] {
+    const { clusterId, topic, log } = this.#options
+    return { clusterId, topic, ...tieredPartitionOf(log.id) }
+  }
+
+  /** Loads the committed manifest. Returns undefined if the partition has no tiered data. */
+  async #loadManifest(): Promise<CommittedManifest | undefined> {
+    const { name } = this.#manifests
+    const inForce = await this.#manifests.load(({ end }) => {
+      const log = this.#view()
+      return end.offset > log.start ? undefined : emptyManifest(this.#names, log, log.start)
+    })
+    if (this.#manifests.name !== name) {
+      this.#dropCopied()
+      this.#idle = NOT_IDLE
+    }
+    return inForce
+  }
+
+  /**
+   * Advances the log start offset to the adopted manifest's start. A majority had deleted the records below it, and this replica lost
+   * that fact with the others.
+   */
+  async #followStart({ start }: Manifest): Promise<void> {
+    const { log } = this.#options
+    const to = asOffset(Math.min(start, log.highWatermark))
+    if (to > log.logStart) await log.advanceLogStart(to)
+  }
+
+  // Copying.
+
+  /** Uploads segments until the batch is full or none is ready. */
+  async #copy(): Promise<void> {
+    const { batchBytes, batchSegments } = this.#limits
+    let bytes = 0
+    for (const copied of this.#copied) bytes += copied.bytes
+    while (bytes < batchBytes && this.#copied.length < batchSegments) {
+      const next = this.#next()
+      if (next === undefined) return
+      const segment = await this.#upload.run(next)
+      if (this.#copied.length === 0) this.#copiedFrom = next.from
+      this.#copied = [...this.#copied, segment]
+      this.#options.onCopied(segment)
+      bytes += segment.bytes
+      this.#requireLeadership()
+    }
+  }
+
+  /** Returns the next part of a local segment to upload. The segment must be sealed and end at or below the last stable offset. */
+  #next(): SegmentPartToUpload | undefined {
+    const { log, transactions } = this.#options
+    const { logStart } = log
+    const stable = transactions.lastStableOffset
+    if (stable === undefined) return undefined
+    assert(stable <= log.highWatermark, 'the last stable offset is above the high watermark')
+    const { tier } = this.#manifests
+    const begin = Math.max(logStart, log.localStart)
+    const isFirst = this.#copied.length === 0 && (tier === undefined || tier.segments === 0)
+    const end = this.#copied.at(-1)?.to ?? tier?.end.offset ?? 0
+    const from = asOffset(isFirst ? Math.max(begin, end) : end)
+    // If `from` is below the log start offset, all tiered segments have expired and must be dropped first.
+    if (from < logStart || from >= stable) return undefined
+    const of = log
+      .segments()
+      .slice(0, -1)
+      .find(({ endOffset }) => endOffset > from)
+    return of === undefined || of.endOffset > stable ? undefined : { from, of, isFirst }
+  }
+
+  #dropCopied(): void {
+    this.#options.disposal.delete(this.#copied.flatMap(objectsOfSegment))
+    this.#copied = []
+  }
+
+  // Manifests.
+
+  /** Commits a manifest that adds the uploaded segments and drops the expired ones. Returns false if no change is due. */
+  async #advanceManifest(inForce: CommittedManifest | undefined): Promise<boolean> {
+    const log = this.#view()
+    const { lists } = this.#options
+    const before = this.#baseOf(inForce, log)
+    const more = withSegments(before, this.#copied, log)
+    const next = await withoutExpiredSegments(lists.of(more), log, this.#manifests.droppable)
+    const isShorter = next.garbage.length > before.garbage.length
+    if (this.#copied.length > 0 || isShorter) return this.#commitManifest(inForce, next)
+    if (log.start > before.start) await this.#manifests.findFirstEnd(lists.of(before))
+    if (inForce === undefined || next.start === before.start || !this.#isStartLate()) return false
+    return this.#commitManifest(inForce, next)
+  }
+
+  /** Returns the manifest to extend. A tier without segments restarts wherever the first uploaded segment starts. */
+  #baseOf(inForce: CommittedManifest | undefined, log: TieredLogView): Manifest {
+    const manifest = inForce?.list.manifest
+    if (manifest !== undefined && manifest.pages.length + manifest.segments.length > 0) {
+      return manifest
+    }
+    const start = this.#copied.length > 0 ? this.#copiedFrom : log.start
+    const { garbage = [], setAside = [] } = manifest ?? {}
+    return { ...emptyManifest(this.#names, log, start), garbage, setAside }
+  }
+
+  /** Truncates the tier after the log has lost records that are in the bucket, since other records may reuse their offsets. */
+  async #cut(inForce: CommittedManifest): Promise<boolean> {
+    const { name, list } = inForce
+    this.#dropCopied()
+    const log = this.#view()
+    const { lists } = this.#options
+    if (log.start < this.#options.log.logStart) return false
+    const left = await withoutExpiredSegments(list, log, this.#manifests.droppable)
+    if (left.start < log.start) {
+      if (left.start === list.manifest.start) return false
+      return this.#commitManifest(inForce, left)
+    }
+    const next = await withoutLostSegments(lists.of(left), name, log)
+    return this.#commitManifest(undefined, next, { manifest: name, to: left.end.offset })
+  }
+
+  /** Writes and commits `draft`. The `replaced` manifest becomes garbage. */
+  async #commitManifest(
+    replaced: CommittedManifest | undefined,
+    draft: Manifest,
+    lost?: LostRecords,
+  ): Promise<boolean> {
+    // A manifest gives up only offsets below the log start that a majority holds. What `#cut` leaves out is set aside, not replaced.
+    const before = replaced?.list.manifest
+    if (before !== undefined && before.pages.length + before.segments.length > 0) {
+      const keptFrom = Math.max(before.start, this.#heldStart.offset)
+      assert(draft.start <= keptFrom, () => `${this.name}: the tier would start above ${keptFrom}`)
+      assert(draft.end.offset >= before.end.offset, () => `${this.name}: the tier would end earlier`)
+    }
+    await this.#manifests.write(draft, { replaced, lost, copied: this.#copied })
+    // From here on the pending change owns the uploaded segments.
+    this.#copied = []
+    await this.#manifests.settle()
+    this.#idle = NOT_IDLE
+    return true
+  }
+}
