@@ -46,6 +46,7 @@ export function bundle(outDir) {
     })
     for (const folder of ['cli', 'server', 'load', 'parts']) {
       requireBuiltins(join(outDir, folder))
+      removeDocComments(join(outDir, folder))
       shrinkSourceMaps(join(outDir, folder))
     }
     removeUnusedTypes(outDir)
@@ -57,6 +58,18 @@ export function bundle(outDir) {
   } catch (error) {
     if (error.errors === undefined) throw error
     return false // esbuild has already printed the errors, see `logLevel`
+  }
+}
+
+/** esbuild keeps the doc comments of class members. Their line breaks stay, so that the source maps stay valid. */
+function removeDocComments(folder) {
+  for (const name of readdirSync(folder).filter((file) => file.endsWith('.js'))) {
+    const file = join(folder, name)
+    const code = readFileSync(file, 'utf8')
+    writeFileSync(
+      file,
+      code.replace(/^ +\/\*\*\s[^]*?\*\//gm, (comment) => comment.replace(/[^\n]/g, '')),
+    )
   }
 }
 
