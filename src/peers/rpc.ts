@@ -5,6 +5,7 @@
 // ANSWER: u8 kind, u32 call id, u8 status, body (status 0: the result; 1: the error text).
 // Each side numbers its own calls. A response without a pending call is dropped.
 
+import { assert } from '../base/assert.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { Logger, Timer, Timers } from '../env/env.ts'
 import type { Reader } from '../protocol/reader.ts'
@@ -75,7 +76,9 @@ export class Rpc implements RpcTransport {
   }
 
   handle(method: number, handler: CallHandler, kind?: number): void {
-    this.#handlers.set(method, (this.#handlers.get(method) ?? new Map()).set(kind, handler))
+    const kinds = this.#handlers.get(method) ?? new Map()
+    assert(kind === undefined || !kinds.has(kind), 'an RPC is served twice')
+    this.#handlers.set(method, kinds.set(kind, handler))
   }
 
   /** Logs once per method and session, because callers retry. */

@@ -34,7 +34,8 @@ const ELECTION_POLL_MS = 50
  * node.
  */
 export function waitForController(parts: ScalingParts): Promise<boolean> {
-  const policy = { delay: ELECTION_POLL_MS, timeoutMs: ELECTION_MS_MAX }
+  // Polls are counted instead of time, because an event loop stall also delays the election.
+  const policy = { delay: ELECTION_POLL_MS, attemptsMax: ELECTION_MS_MAX / ELECTION_POLL_MS + 1 }
   return poll(parts, policy, () => parts.controller.controllerId !== undefined)
 }
 
