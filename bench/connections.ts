@@ -105,7 +105,7 @@ function halfFrame(announced: number): Misdeed {
   }
 }
 
-// Generated once, because megabytes of random bytes are slow to generate.
+// The random payloads are generated once and reused, because generating megabytes of random bytes is slow.
 const garbage = randomBytes(4096)
 const megabyteOfHundred = Buffer.concat([Buffer.from([0x05, 0xf5, 0xe1, 0x00]), randomBytes(1_000_000)])
 const megabyteOfHugeProduce = Buffer.from(megabyteOfHundred)
@@ -127,7 +127,7 @@ const misdeeds: readonly Misdeed[] = [
   // Sends 1 MB at a time of a frame that declares 100 MB.
   (socket) => socket.write(megabyteOfHundred),
   () => {
-    // Connected and silent.
+    // This misbehaviour opens a connection and sends nothing.
   },
   // The same 100 MB frame, but with a valid Produce header.
   (socket) => socket.write(megabyteOfHugeProduce),

@@ -25,7 +25,7 @@ const { values: options } = commandLine(import.meta.filename, {
 })
 
 const TOPICS_AT_ONCE = 250
-/** New topics keep a cluster busy for a while. */
+/** How long to wait after creating the topics, so that their background work does not distort the measurement. */
 const SETTLE_MS = 15_000
 
 /** A console view. `ready` resolves once the view shows its content and accepts input. */

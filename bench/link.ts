@@ -111,11 +111,14 @@ async function whileLinked(
   })
 }
 
-/** An upper bound of the lag: from when a record was due to be sent to the source until a consumer of the destination has it. */
+/**
+ * Measures an upper bound of the link's lag: the time from a record's scheduled send to the source until it is consumed from the
+ * destination.
+ */
 function lag(source: BenchCluster): Promise<void> {
   const what = { topic: 'steady', partitions: 100, recordBytes: RECORD_BYTES, rate: 10_000 }
   return whileLinked(source, what, async (destination) => {
-    // librdkafka sends one request per partition, and the broker can't keep up with batches of one record.
+    // Linger to form larger batches: librdkafka sends one request per partition, and the broker can't keep up with one record per request.
     const settings = ['producer.linger.ms=100', `consumer.bootstrap.servers=${destination.bootstrap}`]
     const times = { warmupSeconds: 8, seconds: Number(given.seconds) }
     const { endToEnd, acknowledgement } = await runLoadDriver({
@@ -139,7 +142,7 @@ function promotion(source: BenchCluster): Promise<void> {
     await runLoadDriver({ ...what, bootstrap: source.bootstrap, seconds: 5, settings })
     const flags = linkFlags(source, destination, what.topic)
     const { ms } = await runOk(CHRONIK, ['link', 'promote', '--yes', ...flags], { timeoutMs: TIMEOUT_MS })
-    // Fails unless every partition takes a record.
+    // Produce to the destination to check that the promoted partitions accept writes.
     await runLoadDriver({ ...what, bootstrap: destination.bootstrap, seconds: 1, settings })
     console.log(`promotion of 1,000 partitions: ${ms} ms from the producer's end`)
   })

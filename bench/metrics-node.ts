@@ -29,7 +29,7 @@ export interface EventLoopStats {
   readonly busiestMs: readonly number[]
 }
 
-// As `chronik start` does.
+// Use the same garbage collector settings as `chronik start`.
 tuneGarbageCollector()
 const [kafkaPort, httpPort, dataDir = ''] = process.argv.slice(2)
 const host = '127.0.0.1'
@@ -77,7 +77,7 @@ function watch(): () => EventLoopStats {
   }
 }
 
-/** The monitoring code. The time of its callees is attributed to it. */
+/** Matches the source files of the monitoring code. Time spent in functions that this code calls also counts as monitoring time. */
 const WATCHING = /src\/(base\/metrics|admin|server\/(watch|metrics))\/|-metrics\.ts$|^node:_http/
 const SAMPLE_US = 250
 

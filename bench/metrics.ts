@@ -31,7 +31,7 @@ const { values: options, positionals } = commandLine(import.meta.filename, {
 const PARTITIONS = 16
 const BAR_COST = 0.03
 const BAR_TURN_MS = 5
-/** Three times as often as a 15-second Prometheus scrape interval. */
+/** Scrapes three times as often as a typical Prometheus setup, which scrapes every 15 seconds. */
 const SCRAPE_EVERY_MS = 5_000
 
 const kafkaPort = Number(options.port)

@@ -43,7 +43,7 @@ const ALL_NODES = { type: 'broker', name: '' } as const
 const NODES = 4
 const POLL_MS = 200
 const WAIT_MS_MAX = 300_000
-/** Leaders still change and replicas are deleted after the last move has ended. */
+/** How long to keep measuring after the last reassignment, while leaders still change and old replicas are deleted. */
 const AFTERMATH_MS = 1_000
 
 const seconds = Number(given.seconds)

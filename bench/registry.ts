@@ -68,7 +68,7 @@ async function leader() {
   })
 }
 
-/** Writes the topic as a restore does, which takes seconds where registrations would take minutes. */
+/** Fills the schemas topic directly through the restore path, because registering the schemas one by one would take minutes. */
 async function fill(): Promise<void> {
   const former = { formerName: SCHEMAS_TOPIC, formerId: '', formerReplicationFactor: 3 }
   const layout = { partitions: 1, replicationFactor: 3, configs: { 'chronik.restoring': 'true' } }
@@ -127,7 +127,7 @@ async function registerUnderKills(): Promise<number> {
   const clients = Array.from({ length: CLIENTS }, async (_, c) => {
     for (let i = 0; !over.signal.aborted; i++) {
       const schema = schemaOf(`C${c}_${i}`)
-      // A killed node resets its connections.
+      // Ignore failed requests, which are expected while nodes are being killed.
       const answer = await ask(((c + i) % 3) + 1, `/subjects/c${c}-${i}/versions`, { schema }).catch(() => undefined)
       if (answer?.id !== undefined) acknowledged.push([answer.id, schema])
       await sleep(50)

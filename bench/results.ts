@@ -14,7 +14,7 @@ export interface RunConditions {
 }
 
 export interface MachineLimits {
-  /** 1 MB random writes with an fdatasync after each. */
+  /** The disk's throughput for 1 MB writes of random data, with an fdatasync after each. */
   readonly diskMegabytesPerSecond: number
   readonly loopbackMegabytesPerSecond: number
 }

@@ -33,7 +33,7 @@ export interface ResourceUsage {
 }
 
 const LED_MS_MAX = 300_000
-/** Kafka reports leaders shortly before all of them accept writes. */
+/** An extra wait after topic creation, because Kafka reports partition leaders shortly before they accept writes. */
 const SETTLE_MS = 2_000
 
 export class BenchCluster {

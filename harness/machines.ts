@@ -9,7 +9,7 @@ import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { CHRONIK } from './paths.ts'
 import { Program } from './program.ts'
 
-/** Machines 1 to 5, which end with the test. Every node is started with `commonFlags`. Flags are separated by spaces. */
+/** Sets up machines 1 to 5, whose nodes are killed when the test ends. Every node is started with the space-separated `commonFlags`. */
 export async function machines(t: TestContext, commonFlags: string) {
   const root = mkdtempSync(`${tmpdir()}/chronik-machines-`)
   const base = await freePorts(160)
@@ -18,7 +18,7 @@ export async function machines(t: TestContext, commonFlags: string) {
     await Promise.all(started.map((node) => node.kill()))
     rmSync(root, { recursive: true })
   })
-  /** Shards take the ports that follow `kafka` and `raft`. */
+  /** Returns a machine's ports. Gaps are left after `kafka` and `raft`, because a node's shards listen on the following ports. */
   const ports = (machine: number) => {
     const kafka = base + 10 * machine
     return { kafka, http: kafka + 9, raft: kafka + 100 }

@@ -3,7 +3,7 @@
 
 import { spawnSync } from 'node:child_process'
 
-/** The code for a skipped test in Automake and Meson. */
+/** The exit code that conventionally means "test skipped", as in Automake and Meson. */
 const NOT_RUNNABLE = 77
 
 /** Prints the reason as one line, and returns the exit code. */

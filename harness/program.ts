@@ -114,7 +114,10 @@ export class Program {
     return this.says(/is ready/)
   }
 
-  /** Returns a function that reads the next line of standard output, without polling. Call it before the first `await`. */
+  /**
+   * Returns a function that reads the next line of standard output. Call `lineReader` right after starting the program, or early
+   * lines are missed.
+   */
   lineReader(): () => Promise<string> {
     const lines = createInterface({ input: this.child.stdout! })[Symbol.asyncIterator]()
     return async () => {

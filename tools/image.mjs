@@ -59,7 +59,7 @@ function main([architecture, system, target]) {
   write(runtime, SETTINGS)
   mkdirSync(join(runtime, 'tmp'))
   chmodSync(join(runtime, 'tmp'), 0o1777)
-  // A new volume inherits the owner of the directory that it is mounted over.
+  // Make the data directory owned by the container's user, because a new volume inherits the owner of its mount point.
   const data = join(runtime, 'var', 'lib', 'chronik')
   mkdirSync(data, { recursive: true })
   chownSync(data, NOBODY, NOBODY)
@@ -130,7 +130,7 @@ function addProgram(target, cpu) {
   addCommand(target, place)
 }
 
-/** The image has no shell for the launcher script, so the program is executed directly, with the same Node flags. */
+/** Sets up the `chronik` command to run Node directly with the launcher script's flags, because the image has no shell. */
 function addCommand(target, place) {
   const [flags] = /--max-\S+/.exec(readFileSync(join('bin', 'chronik'), 'utf8'))
   const program = join(place, 'dist', 'cli', 'main.js')

@@ -90,7 +90,7 @@ test('a selection of tests that matches nothing fails', () => {
 
 test('the task’s exit code is passed on', () => {
   const env = { ...process.env }
-  // Otherwise the inner test runner would act as a child of this one.
+  // Remove the test runner's variable, or the nested runner would report to this one instead of running normally.
   delete env['NODE_TEST_CONTEXT']
   const args = [join(root, 'tools', 'run.mjs'), 'test', '--test-name-pattern=none such', 'nearest']
   assert.equal(spawnSync(process.execPath, args, { env }).status, 0)

@@ -36,10 +36,10 @@ const worldLines: readonly (readonly [rule: string, line: string])[] = [
 ]
 const worldText = worldLines.map(([, line]) => `${line}\n`).join('')
 
-/** The CLI may use `process`. */
+/** Whether the line is exempt from the rule. Only the CLI may use `process` directly. */
 const isAllowed = (folder: string, line: string): boolean => folder === 'src/cli' && line.endsWith('= process')
 
-/** Bad code by the rule that must report it. */
+/** Samples of bad code, keyed by the lint rule that must report each. */
 const offences: Readonly<Record<string, string>> = {
   'await-thenable': 'export const a = async (): Promise<number> => await 1\n',
   'ban-ts-comment': `// @ts-${'ignore'}\nexport const a: string = 1\n`,

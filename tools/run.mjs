@@ -16,7 +16,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const pinnedNode = join(root, 'node_modules', 'node', 'bin', 'node')
 const tool = (name, path) => join(root, 'node_modules', name, path)
 
-/** Tasks that run a single program, with the arguments that follow `--`. Those in `builtFirst` run the built server. */
+/** The tasks that run a single program, passing it the arguments after `--`. Tasks listed in `builtFirst` trigger a build first. */
 const programs = {
   bench: 'bench/run.ts',
   'chaos-bugs': 'verify/chaos/bugs/main.ts',
@@ -127,7 +127,10 @@ function keepCompiled() {
 /** A test that runs this long is assumed to hang. It fails with its name, and the other tests continue. */
 const HANGS_MS = 300_000
 
-/** Simulations become garbage soon after they are created, so a few large collections cost less than many small ones. */
+/**
+ * V8 heap flags for tests. A larger young generation makes garbage collection cheaper, because simulations create many short-lived
+ * objects.
+ */
 const TEST_HEAP = [
   '--external-memory-accounted-in-global-limit',
   '--max-semi-space-size=64',
@@ -152,7 +155,7 @@ function testArguments(args) {
     )
   if (files.length === 0) fail(`no test file matches ${wanted.join(' ')}`)
   const batches = writeBatches(files, join('.cache', 'batches'))
-  // One more than there are cores, because tests of real processes mostly wait.
+  // Run one more process than there are cores, because tests that start real processes spend most of their time waiting.
   const concurrency = Math.min(availableParallelism() + 1, 8)
   const settings = [`--test-concurrency=${concurrency}`, `--test-timeout=${HANGS_MS}`]
   return [...TEST_HEAP, '--test', ...settings, ...flags, ...batches]

@@ -23,13 +23,13 @@ async function loadRunner(): Promise<Runner> {
     return untracked
   }
   const { describe, before } = await import('node:test')
-  // The first declaration makes the runner create its hook.
+  // Declare an empty hook to make node:test create its async hook now, while `createHook` is patched.
   before(() => {})
   asyncHooks.createHook = createHook
   const [untracked, tracked] = hooks
   if (untracked === undefined || tracked === undefined) throw new Error('node:test created no hook')
   const trackPromises = (isOn: boolean): void => {
-    // Node stops tracking promises only when no hook at all is enabled.
+    // Disable both hooks first, because Node turns promise tracking off only when no hook is enabled.
     for (const hook of hooks) hook.disable()
     const hook = isOn ? tracked : untracked
     hook.enable()
@@ -39,7 +39,7 @@ async function loadRunner(): Promise<Runner> {
 
 export async function runBatch(files: readonly string[]): Promise<void> {
   const { describe, trackPromises } = await loadRunner()
-  // A test may wait for an unref'd timer, and node:test treats an empty event loop as the end of all tests.
+  // Keep the event loop alive, or node:test would end the run while a test waits for an unref'd timer.
   const keepAlive = setInterval(() => {}, 60_000)
   for (const file of files) {
     trackPromises(true)

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Larger batches save little more, and the last one would keep a single core busy for long. */
+/** The most test files per batch. Larger batches would save little startup time and balance poorly across cores. */
 const BATCH_FILES = 60
 
 /** The slowest test files. They run first and in small batches, so that all cores stay busy until the end. */
@@ -13,7 +13,7 @@ const SLOW = /^(verify|test|src\/server|src\/cli\/commands)\//
 const SLOW_BATCH_FILES = 24
 const SLOW_BATCHES_MIN = 4
 
-/** These would take `npm test` over its four minutes. `npm test -- --long` runs them, and so does CI. */
+/** Slow test files that `npm test` skips to stay under four minutes. CI and `npm test -- --long` run them. */
 export const LONG_TESTS = [
   'src/cli/commands/dev.test.ts',
   'src/cli/commands/interrupted.test.ts',
@@ -45,7 +45,7 @@ export function writeBatches(files, directory) {
   mkdirSync(directory, { recursive: true })
   return batches.map((batch, i) => {
     const program = `import { runBatch } from ${JSON.stringify(runner)}\nawait runBatch(${JSON.stringify(batch, null, 2)})\n`
-    // The test runner sorts its files by name; the digest keeps simultaneous runs apart.
+    // The number sets the start order, because the test runner sorts files by name. The hash avoids name clashes between concurrent runs.
     const digest = createHash('sha256').update(program).digest('hex').slice(0, 12)
     const path = join(directory, `${String(i).padStart(3, '0')}-${digest}.mjs`)
     if (!existsSync(path)) writeFileSync(path, program)
@@ -53,7 +53,7 @@ export function writeBatches(files, directory) {
   })
 }
 
-/** Splits the files in order, because neighbouring files use the same modules. */
+/** Splits the files into consecutive chunks, so that neighbouring files, which import the same modules, share a process. */
 function chunks(files, size) {
   return Array.from({ length: Math.ceil(files.length / size) }, (_, i) => files.slice(i * size, (i + 1) * size))
 }

@@ -1,4 +1,4 @@
-// The rules that keep the map of the modules and the index of the decisions up to date.
+// Tidy rules that check that the module diagram in ARCHITECTURE.md and the index of design decisions are up to date.
 
 import { basename } from 'node:path/posix'
 import { layers } from './layers.ts'

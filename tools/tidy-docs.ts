@@ -7,7 +7,7 @@ const INDEX = 'docs/README.md'
 
 const pagesOf = (files: readonly SourceFile[]): SourceFile[] => files.filter(({ path }) => path.endsWith('.md'))
 
-/** A forwarding page exists only to keep a path valid that a released version prints. */
+/** Whether the page is only a "Moved" stub, kept because a released version prints its path. */
 const isForwarding = ({ text }: SourceFile): boolean => text.startsWith('# Moved\n')
 
 /** Returns a heading's anchor, as GitHub derives it. */
@@ -44,7 +44,7 @@ function linksIn({ path, text }: SourceFile): Reference[] {
     target: to === '' ? path : normalize(join(dirname(path), to)),
     anchor,
   }))
-  // The changelog also names files that no longer exist.
+  // Check only the changelog's links and not its quoted paths, which may name deleted files.
   if (path === 'CHANGELOG.md') return links
   const quoted = [...text.matchAll(/`((?:src|console|tools|test|verify|harness|bench|docs|bin)\/[\w./-]*)`/g)]
   return [...links, ...quoted.map(([, target = '']) => ({ target, anchor: undefined }))]

@@ -58,7 +58,7 @@ test('the console type-checks, which bundling does not verify', () => {
   assert.equal(status, 0, stdout)
 })
 
-/** Built from parts, so that this file passes the rules itself. */
+/** Builds a dynamic import at run time, so that the tidy rules do not flag this test file itself. */
 const dynamicImport = (specifier: string): string => `const a = await import(${JSON.stringify(specifier)})\n`
 
 /** For each rule, samples that it must report. */

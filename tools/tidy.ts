@@ -179,7 +179,7 @@ const columns = lineRule('columns', 'lines can be read side by side', isCode, (l
   line.length > columnsMax ? `${line.length} columns, at most ${columnsMax}` : undefined,
 )
 
-// Put together from parts, so that this file passes its own rule.
+// The marker words are split, so that this rule does not flag its own source.
 const unfinished = new RegExp(`\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK'].join('|')})\\b`)
 const finished = lineRule(
   'finished',
@@ -222,7 +222,10 @@ const literalSpreads = lineRule('literal-spreads', 'layout is left to the format
 
 const sleeping = /new Promise\b.*[Tt]imers\W*\.after\(.*\bresolve\)/
 const doubling = /(Ms|_MS\w*\W?|_MS\[\w+\]) \* 2 \*\* |Math\.min\(.*(\b2 \* [\w.#]*Ms\b|Ms \* 2\b)/
-/** Files that may double a value: the retry utility, the Raft core, which can't import it, and one whose threshold is not a delay. */
+/**
+ * Files exempt from the ban on custom backoff: the retry utility itself, the Raft core, which can't import it, and a file that
+ * doubles a threshold.
+ */
 const mayDouble = ['src/env/retry.ts', 'src/raft/election-timer.ts', 'src/peers/disk-health.ts']
 const retries = lineRule(
   'retries',

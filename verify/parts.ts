@@ -21,7 +21,10 @@ const task = (name: string, args = ''): Command => [
 
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
 
-/** Long suites are divided into several commands, so that an interrupted run loses little. `runner/parts.test.ts` finds omissions. */
+/**
+ * Splits a long suite into one command per group of scenarios, so that an interrupted run repeats little. `runner/parts.test.ts`
+ * checks that none is omitted.
+ */
 const scenarios = (name: string, groups: readonly string[]): Command[] =>
   groups.map((group) => task(name, group.replaceAll(/\S+/g, '--scenario $&')))
 

@@ -45,7 +45,10 @@ export interface LoadDriverOptions {
   readonly readers?: 'share' | 'all'
   /** Records per second; unlimited if absent. */
   readonly rate?: number
-  /** Seconds after the run's end until unacknowledged records are abandoned. If absent, such records count as failed. */
+  /**
+   * How many seconds after the run to wait for outstanding acknowledgements before giving up. If absent, unacknowledged records count
+   * as failed.
+   */
   readonly patience?: number
   /** Settings of librdkafka, as producer.X=V and consumer.X=V. */
   readonly settings?: readonly string[]

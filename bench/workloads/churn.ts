@@ -9,7 +9,7 @@ import type { Workload } from './workload.ts'
 
 const MEMBERS = 1000
 const TIMEOUT_MS = 900_000
-/** A rebalance waits for a member's next heartbeat, so a single measurement is too noisy. */
+/** How many member departures to measure. One sample is too noisy, because a rebalance waits for a member's next heartbeat. */
 const LEAVES = 3
 
 type Step = (command: string) => Promise<Figures>

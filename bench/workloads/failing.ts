@@ -12,7 +12,7 @@ import type { Workload } from './workload.ts'
 /** How long the run continues after the kill. It must exceed Kafka's broker.session.timeout.ms. */
 const SECONDS_AFTER = 20
 const RECORDS_PER_SECOND = 1000
-/** The client is already retrying when the nodes start, as a service on another machine would be. */
+/** The client's head start before the nodes restart, so that the client is already retrying when they come up. */
 const CLIENT_LOAD_MS = 500
 
 /** Makes librdkafka look for a new leader as fast as it can, so that client backoff does not dominate the result. */
@@ -23,7 +23,7 @@ const eager: Pick<LoadDriverOptions, 'settings' | 'recordBytes' | 'partitions'> 
     'producer.acks=all',
     'producer.enable.idempotence=true',
     'producer.linger.ms=0',
-    // With sparse connections, it tries one broker every 500 ms while all are down.
+    // With sparse connections, librdkafka would try only one broker every 500 ms while all brokers are down.
     'producer.enable.sparse.connections=false',
     'producer.reconnect.backoff.ms=20',
     'producer.reconnect.backoff.max.ms=50',

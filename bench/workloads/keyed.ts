@@ -10,7 +10,7 @@ const TOPIC = 'bench'
 const RECORDS_PER_SECOND = [2000, 10_000]
 /** JIT compilers warm up by call count, so these low rates need a longer warm-up. */
 const WARMUP_FACTOR = 3
-/** The optimizing compiler would take more CPU time from the servers than it saves the client. */
+/** Disables the client JVM's optimizing compiler, whose CPU use would slow down the servers on the same machine. */
 const CLIENT_JVM = ['-XX:TieredStopAtLevel=1']
 
 export const keyedWorkloads: readonly Workload[] = [100, 1000].map((partitions) => ({

@@ -14,7 +14,7 @@ export interface Workload {
   readonly headline: FigureName
   /** Set if the workload's clients can authenticate, so that it also runs on the secured systems. */
   readonly secured?: true
-  /** Part of `--quick`. */
+  /** Set if `--quick` runs this workload. */
   readonly quick?: true
   run(stage: BenchCluster): Promise<Figures>
 }

@@ -113,7 +113,7 @@ async function refusalOf(answer: Response): Promise<ApiError> {
   }
 }
 
-/** No URL path can hold these: browsers resolve the dots, even when they are percent-encoded. */
+/** Values that cannot be URL path segments: browsers drop `.` and `..` from a path even when they are percent-encoded. */
 const NO_SEGMENTS: readonly string[] = ['', '.', '..']
 
 /** Substitutes the path parameters, and returns the resulting path and the remaining values. */

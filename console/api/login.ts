@@ -15,7 +15,7 @@ export class Login {
     this.#api = api
   }
 
-  /** Loads the current session. Resolves even if the node does not respond, because the next request reports that. */
+  /** Loads the current session. Ignores a node that does not respond, because the next API request will show the error. */
   async loadSession(): Promise<void> {
     try {
       const who = await this.#api.get('/session', {}, AbortSignal.timeout(2000))

@@ -14,6 +14,6 @@ export interface SchemaVersion {
   readonly ts?: number
 }
 
-/** Browsers resolve the segments `.` and `..`, so those names get the prefix of the default context. */
+/** Encodes a subject as a path segment. Browsers drop `.` and `..` from paths, so these get the default context prefix `:.:`. */
 export const subjectSegment = (subject: string): string =>
   encodeURIComponent(/^\.\.?$/.test(subject) ? `:.:${subject}` : subject)

@@ -22,7 +22,7 @@ export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number],
   readonly isolation: '' | 'read_uncommitted'
   /** The part of the record that `jsonPath` applies to. Empty means the value. */
   readonly jsonIn: '' | 'key'
-  /** Empty means text, or the schema that the record's schema id refers to. */
+  /** How to decode keys. Empty means as text, or with the registry schema whose id the key carries. */
   readonly keyFormat: '' | PrimitiveFormat
   readonly valueFormat: '' | PrimitiveFormat
 }
@@ -36,7 +36,7 @@ export interface RecordListState extends ScanCounts {
   readonly error: ApiError | undefined
   /** True if following is paused. No records are added, so the rows do not move while the user reads. */
   readonly paused: boolean
-  /** While following: how many records have arrived since `hold` and are not in the list yet. */
+  /** The number of new records that are not shown yet because `hold` has frozen the list. */
   readonly waiting: number
 }
 
@@ -49,12 +49,12 @@ interface Tail {
 }
 
 const PAGE_ROWS = 50
-/** With a filter, more of the newest records are scanned. */
+/** How many of the newest records to scan when a filter is set. */
 const FILTERED_ROWS = 500
 const FOLLOWED_ROWS = 200
 const ROWS_KEPT = 500
 const FOLLOW_MS = 1000
-/** By how much a request for the newest records shrinks when the node cannot scan them all at once. */
+/** The divisor applied to the requested record count when the node cannot scan that many in one request. */
 const SHRINK_FACTOR = 5
 
 export function isFiltered(search: Search): boolean {
@@ -83,7 +83,7 @@ export class RecordReader {
   readonly #gone = new AbortController()
   #next: string | undefined
   #held = false
-  /** Set only when reading from the newest records. During `hold` it is ahead of the displayed list. */
+  /** The newest records, if the search starts at the newest. While `hold` freezes the list, this includes records not yet shown. */
   #tail: Tail | undefined
 
   constructor(api: Pick<Api, 'get'>, search: Search) {
@@ -132,7 +132,7 @@ export class RecordReader {
       const tail = this.#tail
       const fresh = tail && (await this.#ask({ from: this.#next, limit: FOLLOWED_ROWS }))
       const page = fresh?.atEnd === true ? fresh : await this.#askNewest()
-      // The cursor has not moved, so these records are read again when following resumes.
+      // Discard the page if the list was paused or replaced meanwhile. The cursor has not advanced, so a later poll rereads it.
       if (isResting() || tail !== this.#tail) return
       if (tail === undefined || page !== fresh) return this.#restart(page)
       this.#next = page.next
@@ -160,7 +160,7 @@ export class RecordReader {
     return { partition, offset: 0 }
   }
 
-  /** Pauses following, which would push the older records out of the list again. */
+  /** Appends older records to the list. Pauses live updates first, because new records would push the older ones out again. */
   async #readOlder(start: Tail): Promise<void> {
     this.pause(true)
     let tail = start
@@ -175,7 +175,7 @@ export class RecordReader {
     }
   }
 
-  /** A scan that ends early has not reached the newest records, so it is repeated over fewer of them. */
+  /** Fetches the newest records. If the node's scan stops before reaching the newest record, retries with a smaller count. */
   async #askNewest(before?: string): Promise<RecordPage> {
     const place = before === undefined ? { partition: this.#search.partition } : { before }
     let latest = isFiltered(this.#search) ? FILTERED_ROWS : PAGE_ROWS
@@ -236,7 +236,7 @@ export class RecordReader {
 
 const INCOMPLETE = 'Not every partition could be read in time. Try again, or select one partition.'
 
-/** Records that drop off the end of the list become older records again. */
+/** Prepends `newer` to the list and trims it to `ROWS_KEPT`. Trimmed records can be fetched again through `older`. */
 function withNewer(tail: Tail, newer: readonly RecordRow[]): Tail {
   const records = [...unseen(newer, tail.records).toReversed(), ...tail.records]
   const older = new Map(tail.older)

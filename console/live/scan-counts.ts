@@ -4,7 +4,7 @@ import type { RecordPage } from '../api/types.ts'
 
 export interface ScanCounts {
   readonly scanned: number
-  /** Scanned records that the filters saw undecoded. */
+  /** The number of scanned records that could not be decoded, so the filters were applied to their raw bytes. */
   readonly undecoded: number
   readonly untested: RecordPage['untested']
   readonly field: RecordPage['field']

@@ -115,7 +115,7 @@ function OperationChoice(props: {
   readonly onChange: (chosen: Acl['operation'][]) => void
 }) {
   const { resource, chosen, onChange } = props
-  // An existing ACL may hold an operation that is never checked on its resource type.
+  // Always offer the chosen operations too, because an existing ACL may have one that does not apply to its resource type.
   const offered = new Set<Acl['operation']>(['all', ...ACL_RESOURCES[resource].operations, ...chosen])
   return (
     <fieldset class="options">
@@ -136,7 +136,7 @@ function OperationChoice(props: {
   )
 }
 
-/** Kafka cannot update an ACL in place. The new ACLs are created before the old one is deleted, so access has no gap. */
+/** Replaces an ACL, since Kafka cannot update one. Creates the new ACLs first so that access is never interrupted. */
 async function replace(api: Api, old: Acl | undefined, acls: readonly Acl[]): Promise<void> {
   const stored: string[] = []
   try {

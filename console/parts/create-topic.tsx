@@ -7,7 +7,7 @@ import { href } from '../live/route.ts'
 import { Field, FormDialog } from './dialog.tsx'
 import { type Pair, KeyValueEditor } from './pairs.tsx'
 
-/** Offered while typing; any topic config is accepted. */
+/** Config names suggested while the user types. Other topic configs are accepted too. */
 const COMMON_CONFIGS = [
   'cleanup.policy',
   'compression.type',

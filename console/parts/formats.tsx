@@ -48,7 +48,7 @@ export function FormatSelect({ part, search, find }: Props) {
   )
 }
 
-/** Guesses formats from the common size of all keys or values. Applies only if some are binary and none was decoded. */
+/** Guesses the serializer formats if all keys (or values) have the same size, some are binary, and none was decoded. */
 export function likelyFormats(records: readonly RecordRow[], part: KeyOrValue): PrimitiveFormat[] {
   const given = records.filter((record) => record[part] !== null)
   const [size, otherSize] = new Set(given.map((record) => record[`${part}Bytes`]))

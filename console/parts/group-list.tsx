@@ -1,4 +1,4 @@
-// A list of consumer groups. While a coordinator is unavailable the list is incomplete, and then an empty one proves nothing.
+// A table of consumer groups. The list may be incomplete while a coordinator is unavailable.
 
 import type { ComponentChildren } from 'preact'
 import type { GroupRow } from '../api/types.ts'

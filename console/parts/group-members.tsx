@@ -1,4 +1,4 @@
-// The members of a group with their assignments, and the target assignment of those that are still moving to it.
+// The members of a group with their current assignments and, during a rebalance, their target assignments.
 
 import type { GroupMember } from '../api/types.ts'
 import { assignmentText } from '../words/assignment.ts'

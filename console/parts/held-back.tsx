@@ -1,4 +1,4 @@
-// The partitions of a topic whose last stable offset an open transaction holds back.
+// Shows the partitions of a topic where an open transaction keeps the last stable offset from advancing.
 
 import { useState } from 'preact/hooks'
 import type { HeldBackPartition, TransactionRow } from '../api/types.ts'
@@ -12,7 +12,7 @@ import { Caveat, Loaded } from './state.tsx'
 import { AbortButton, TransactionLink, TransactionState } from './transaction-cells.tsx'
 
 const REFRESH_MS = 3000
-/** Younger transactions are ordinary traffic, and would make the page flicker. */
+/** The minimum age of a transaction to show. Younger ones are ordinary traffic and would make the page flicker. */
 const OPEN_MS_MIN = 2000
 
 function useHeldBack(topic: string) {

@@ -22,7 +22,7 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => {
     dialog.current?.showModal()
-    // Ask again, because the node may not have known its login methods when the page loaded.
+    // Reload the session, because the node may not have reported its login methods when the page loaded.
     void login.loadSession()
   }, [])
   const submit = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-// A name that a client chose. Invisible characters are marked, and in a narrow column it wraps between its parts, not inside a word.
+// Displays a client-supplied name. Marks invisible characters, and allows line breaks only between the name's parts.
 
 import { namePieces } from '../words/visible.ts'
 

@@ -102,14 +102,14 @@ async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<R
   return { key: of('key'), value: of('value') }
 }
 
-/** The format in which the list shows the part, or else the topic's schema. */
+/** The initial encoding: the format selected in the message list, else the topic's schema if there is one, else text. */
 function defaultEncoding(search: Search, part: KeyOrValue, expected: Expected | undefined): Encoding {
   return search[`${part}Format`] || (expected?.subject === undefined ? 'string' : 'schema')
 }
 
 /**
- * The encoding fields of the produce request. Plain text sends a format only if the user was warned, so that otherwise the node can
- * still warn.
+ * The encoding fields of the produce request. Plain text is sent as an explicit format only if this dialog has already warned about a
+ * schema. Otherwise the format is omitted, so that the node can return its own warning.
  */
 function encodingFields(part: KeyOrValue, encoding: Encoding, expected: Expected | undefined): object {
   const { subject, message } = expected ?? {}

@@ -63,7 +63,7 @@ function Line(props: { readonly record: RecordRow; readonly open: boolean; reado
           aria-expanded={open}
           aria-label={`Message ${record.offset} of partition ${record.partition}`}
           onClick={(event) => {
-            event.stopPropagation() // the row has the same click handler
+            event.stopPropagation() // otherwise the row's click handler would toggle a second time
             toggle()
           }}
         >

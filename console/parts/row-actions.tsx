@@ -2,7 +2,7 @@
 
 import type { Column } from './sorting.tsx'
 
-/** `userDisplayName` tells screen readers which row a button belongs to. */
+/** A table column of action buttons. `nameOf` names the row in each button's screen reader label. */
 export function actionsColumn<T>(
   nameOf: (row: T) => string,
   actions: Readonly<Record<string, (row: T) => void>>,

@@ -92,7 +92,7 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
 function useDebouncedInput(value: string, done: (value: string) => void): [string, (value: string) => void] {
   const [typed, setTyped] = useState(value)
   useLayoutEffect(() => setTyped(value), [value])
-  // A layout effect cancels the timer in the render that supersedes it. A plain effect would do so one frame later.
+  // `useLayoutEffect` cancels the old timer as soon as the text changes. `useEffect` would cancel it one frame too late.
   useLayoutEffect(() => {
     if (typed === value) return undefined
     const timer = setTimeout(() => done(typed), TYPING_MS)

@@ -100,7 +100,7 @@ function About({ group }: { readonly group: GroupDetail }) {
   )
 }
 
-/** Empty partitions need no note: they add nothing to the lag wherever a consumer starts. */
+/** Warns about partitions that have records but no committed offset. */
 function UncommittedNote({ group: { uncommitted, type } }: { readonly group: GroupDetail }) {
   if (uncommitted === undefined || uncommitted.records === 0) return null
   const { partitions, records } = uncommitted

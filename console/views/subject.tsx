@@ -75,7 +75,7 @@ export function Subject({ subject, query }: { readonly subject: string } & Pick<
   )
 }
 
-/** Needs DescribeConfigs, which a reader of the subject may lack. */
+/** Shows the subject's compatibility level. Reading the level needs the DescribeConfigs permission, which the user may lack. */
 function Compatibility({ subject }: { readonly subject: string }) {
   const { data, error } = useApiQuery(
     `compatibility ${subject}`,

@@ -1,4 +1,4 @@
-// One transactional id: the state of its transaction, and the partitions that the transaction holds back.
+// The view of one transactional id: its transaction state, and the partitions whose last stable offset it blocks.
 
 import { useState } from 'preact/hooks'
 import type { TransactionDetail, TransactionRow } from '../api/types.ts'

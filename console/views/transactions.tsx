@@ -15,7 +15,7 @@ import { Transaction } from './transaction.tsx'
 import type { ViewProps } from './views.ts'
 
 const REFRESH_MS = 5000
-/** Each request makes the coordinators list every id that is in scope. */
+/** The refresh interval when listing all transactional ids. Listing is expensive for the coordinators, so it runs rarely. */
 const AGAIN_ALL_MS = 30_000
 const ROWS_MAX = 500
 

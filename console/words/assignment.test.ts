@@ -1,4 +1,4 @@
-// An assignment reads as ranges, and stays short however large it is.
+// Tests that a partition assignment is formatted as ranges and truncated when long.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -5,7 +5,7 @@ import { indentedJson } from './pretty-json.ts'
 
 export type DisplayFormat = 'json' | 'text' | 'hex'
 
-/** A key or value as its decoded JSON, if it has any. */
+/** Returns the decoded JSON of a key or value, or the raw data if it was not decoded. */
 export function decodedOrRaw(data: RecordData, decoded: RecordRow['valueDecoded']): RecordData {
   return decoded?.json === undefined ? data : { text: decoded.json }
 }

@@ -5,7 +5,7 @@ import { bytesOf } from './data.ts'
 
 type Part = 'key' | 'value'
 
-/** The record without what was decoded, so that an export has its exact bytes. */
+/** Removes the decoded key and value from a record, so that the export contains the raw bytes. */
 export function undecoded({ keyDecoded: _key, valueDecoded: _value, ...raw }: RecordRow): RecordRow {
   return raw
 }
@@ -26,7 +26,7 @@ export function jsonLines(topic: string, records: readonly RecordRow[]): string[
 
 const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)
 
-/** The decoded JSON is inserted as text, which keeps its numbers exact. */
+/** Formats a key or value as JSON members. Decoded JSON is inserted without reparsing, so large numbers keep their precision. */
 function partMembers(record: RecordRow, part: Part): string {
   const { json, error, format, id, guid, type, message } = record[`${part}Decoded`] ?? {}
   if (json === undefined) {
@@ -42,7 +42,7 @@ function contentField(name: string, data: RecordData): Readonly<Record<string, s
   return 'text' in data ? { [name]: data.text } : { [`${name}Base64`]: data.base64 }
 }
 
-/** A list of pairs keeps order and duplicates. If one value is binary, all are base64. */
+/** Exports headers as a list of pairs to preserve order and duplicates. If any value is binary, all values are base64. */
 function headersField(headers: RecordRow['headers']): object {
   if (headers.length === 0) return {}
   const isText = headers.every(({ value }) => value === null || 'text' in value)

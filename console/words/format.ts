@@ -87,7 +87,7 @@ export function day(atMs: number): string {
   return `${at.getFullYear()}-${pad(at.getMonth() + 1)}-${pad(at.getDate())}`
 }
 
-/** `1 partition`, `2 partitions`. */
+/** Formats a count with its noun: `1 partition`, `2 partitions`. */
 export function pluralize(amount: number, one: string, more = `${one}s`): string {
   return `${count(amount)} ${amount === 1 ? one : more}`
 }

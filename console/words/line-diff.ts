@@ -30,7 +30,7 @@ function middleDiff(a: readonly string[], b: readonly string[]): DiffLine[] {
   const width = b.length + 1
   let [i, j] = [0, 0]
   if ((a.length + 1) * width <= CELLS_MAX) {
-    // At i * width + j: the length of the longest common subsequence of a from i and b from j.
+    // `common[i * width + j]` is the length of the longest common subsequence of `a.slice(i)` and `b.slice(j)`.
     const common = new Uint32Array((a.length + 1) * width)
     for (let x = a.length - 1; x >= 0; x--) {
       for (let y = b.length - 1; y >= 0; y--) {

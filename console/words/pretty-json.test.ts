@@ -1,4 +1,4 @@
-// Indenting JSON changes nothing but the whitespace between its tokens.
+// Tests that indenting JSON changes only the whitespace between tokens.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,7 +1,7 @@
 // Indents JSON without parsing its values. Only whitespace between tokens changes, so 64-bit numbers, `1.0`, escapes, duplicate keys
 // and the order of keys stay as the producer wrote them.
 
-/** The indented text grows with the square of the depth. */
+/** The maximum nesting depth to indent. The limit is needed because the output grows with the square of the depth. */
 const DEPTH_MAX = 64
 
 /** Returns undefined if the text is not a JSON object or array, or is nested too deeply to indent. */

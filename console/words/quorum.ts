@@ -80,7 +80,7 @@ function outlook(
     }
   }
   if (spare === 0) {
-    // If the quorum can survive another failure, the limit is a topic with too few replicas.
+    // If the metadata quorum has a voter to spare, another failure affects only topics with too few replicas.
     const what = spareVoters > 0 ? 'would stop writes to some topics' : 'would stop them'
     return { mood: 'warn', detail: `Writes are accepted. One more ${unit} failure ${what}.` }
   }

@@ -1,4 +1,4 @@
-// Explains which messages a search's filters could not evaluate, and what to do about it.
+// Builds the notes that tell the user which messages the search filters could not evaluate, and why.
 
 import type { Search } from '../live/records.ts'
 import type { ScanCounts } from '../live/scan-counts.ts'

@@ -18,7 +18,7 @@ export function namePieces(name: string): NamePiece[] {
     .filter(({ text }) => text !== '')
 }
 
-/** The name with its marks as plain text, for titles and sentences where they cannot be styled. */
+/** Returns the name with placeholders for invisible characters, as plain text for titles and sentences. */
 export function visibleName(name: string): string {
   return namePieces(name)
     .map(({ text }) => text)

@@ -23,7 +23,7 @@ export async function createOnce(target: string, create: (staging: string) => Pr
     await create(staging)
     renameSync(staging, target)
   } catch (error) {
-    if (!existsSync(target)) throw error // if it exists, another process won the race
+    if (!existsSync(target)) throw error // an existing target means that another process created it first
   } finally {
     rmSync(staging, { recursive: true, force: true })
   }

@@ -101,7 +101,7 @@ export async function aptInstallIfMissing(
   packages: readonly string[],
 ): Promise<string | undefined> {
   if (await there()) return undefined
-  // Another installation may hold dpkg's lock.
+  // Make apt wait for dpkg's lock, which a concurrent installation may hold.
   const patient = ['-o', 'DPkg::Lock::Timeout=120']
   const install = [...patient, 'install', '-y', '--no-install-recommends', ...packages]
   const asRoot = process.getuid?.() === 0

@@ -25,7 +25,7 @@ interface NeedyClient extends ClientKind {
 export const clients: Readonly<Record<ClientName, NeedyClient>> = {
   chronik: { ...loadClients.chronik, needs: [] },
   kcat: { ...loadClients.kcat, needs: ['kcat'] },
-  // kafkajs limits retries rather than time, and a record first waits for the previous send.
+  // kafkajs may take three timeouts to fail a record: it limits retries rather than time, and queues each record behind the previous send.
   kafkajs: {
     ...idempotentClient,
     failsWithinMs: (timeoutMs) => 3 * timeoutMs,

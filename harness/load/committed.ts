@@ -55,7 +55,7 @@ export class CommittedOffsetMonitor {
 
   async close(): Promise<void> {
     this.#closed = true
-    // Close first, because a pending request may be waiting for a node that has exited.
+    // Close the client before awaiting the polling loop, which may be blocked on a request to a node that has exited.
     this.#cluster.close()
     await this.#watching
   }

@@ -14,7 +14,7 @@ export interface ProbeOptions {
   readonly bootstrap: string
   readonly topic: string
   readonly partition: number
-  /** Unique in the run. */
+  /** The probe's client name, which must be unique within the run. */
   readonly name: string
   readonly timeoutMs: number
 }
@@ -24,7 +24,7 @@ const BACKOFF_MS = 10
 const BACKOFF_MS_MAX = 50
 const ANSWER_MS_MAX = 400
 
-/** Milliseconds until the acknowledgement; throws ProduceError when none came in time. */
+/** Produces one record and returns the milliseconds until it is acknowledged. Throws ProduceError on timeout. */
 export async function probe(env: ClientEnv, recorder: Recorder, options: ProbeOptions): Promise<number> {
   const { topic, partition, name, timeoutMs } = options
   const startedMs = nowMs()

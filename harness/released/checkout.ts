@@ -33,7 +33,8 @@ export function releasedBuild({ commit }: Release): string {
  * for nodes of either version, and both see the same error classes.
  */
 export function releasedSources({ commit }: Release): string {
-  // The key includes this checkout's path, because the sources symlink to it and the cache may be shared or moved.
+  // The directory name includes a hash of this checkout's path, because the extracted sources contain a symlink into the checkout and
+  // several checkouts may share the cache.
   const checkout = hash('sha256', ROOT).slice(0, 8)
   const made = once(path.join(cache, `${commit}-sources-${checkout}`), (fresh) => {
     extractCommit(commit, fresh, ['src', 'package.json'])

@@ -4,9 +4,9 @@ import { Level } from '../../src/base/format-level.ts'
 
 export interface Release {
   readonly version: string
-  /** The full hash, because abbreviations become ambiguous. */
+  /** The release's full commit hash. An abbreviated hash could become ambiguous. */
   readonly commit: string
-  /** The highest feature level that it supports. */
+  /** The highest feature level that this release supports. */
   readonly level: number
 }
 
@@ -22,7 +22,7 @@ export const RELEASE_0_2 = {
   level: Level.TIERS,
 } as const satisfies Release
 
-/** The build itself reports its version as 0.2.0. */
+/** The latest release. Its build reports version 0.2.0, which differs from `version` below. */
 export const LATEST_RELEASE = {
   version: '0.3.0-rc.1',
   commit: '59adcd4d8a2b890d5ddde2e37fa14f2cc8e43d09',

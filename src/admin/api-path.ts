@@ -10,5 +10,5 @@ export const REGISTRY_PATH = '/schema-registry'
 export const HTTP_CLIENT_ID = 'chronik-http'
 /** Sent by the console, which shows its own login form. */
 export const CONSOLE_HEADER = 'x-chronik-console'
-/** A path segment that stands in for a name. The name is then in the query parameter named after the placeholder. */
+/** A placeholder path segment for a resource name. The real name is then sent in a query parameter named after the path parameter. */
 export const NAME_IN_QUERY = '-'

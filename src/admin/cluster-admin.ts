@@ -15,7 +15,7 @@ export interface ClusterAdmin {
   partitionsOf(topic: string): readonly PartitionView[]
   /** Returns undefined if the partition has no data in tiered storage. */
   tierOf(topic: string, partition: number): TierView | undefined
-  /** Like `partitionsToConsume`, but lazy and starting at index `from`, because a topic may have tens of thousands of partitions. */
+  /** Like `partitionsOf`, but lazy and starting at index `from`, because a topic may have tens of thousands of partitions. */
   eachPartition(topic: string, from?: number): Iterable<PartitionView>
 
   /** Transfers one partition's leadership. Resolves when the new leader has taken over or the transfer is known to have failed. */
@@ -42,7 +42,7 @@ export interface MetadataCopy {
   readonly clusterId: string
   /** The copy reflects all metadata log entries below this offset. */
   readonly offset: number
-  /** Encode the non-secret and secret snapshots on demand (`controller/metadata/metadata-snapshot.ts`). */
+  /** These functions encode the non-secret and the secret snapshot on demand (`controller/metadata/metadata-snapshot.ts`). */
   readonly open: () => Uint8Array
   readonly secret: (() => Uint8Array) | undefined
   /** The ids of deleted topics (`deleted-topics.ts`). */
@@ -63,7 +63,7 @@ export interface ClusterOverview {
   readonly joining?: readonly number[]
   /** Absent from the responses of version 0.1. */
   readonly level?: FeatureLevelView
-  /** Absent if there are no suspect replicas. */
+  /** Absent unless replicas on this node may have lost acknowledged data. */
   readonly suspects?: SuspectsView
 }
 
@@ -79,8 +79,8 @@ export interface FeatureLevelView {
 export interface SuspectsView {
   readonly replicas: number
   /**
-   * How many of them cannot recover automatically. In a Raft group with fewer than three voters, or without an intact majority, no
-   * replica can confirm what was lost.
+   * How many of these replicas cannot recover automatically, because their Raft group has fewer than three voters or no intact
+   * majority.
    */
   readonly stuck: number
 }
@@ -154,7 +154,7 @@ export interface PartitionView {
   readonly logEnd: number | null
 }
 
-/** Excludes new replicas that are still catching up, so that they do not make a partition under-replicated. */
+/** Returns the replicas that count towards a majority. New replicas that are still catching up are excluded. */
 export const votingReplicas = (partition: Pick<PartitionView, 'replicas' | 'reassignment'>): readonly number[] =>
   partition.reassignment?.voters ?? partition.replicas
 

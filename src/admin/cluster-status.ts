@@ -120,7 +120,7 @@ export async function partitionPageOf(
   { topic, after, limit, shows }: PageRequest,
 ): Promise<PartitionPage> {
   const turns = new Turns(timers)
-  // Every topic has a partition, so a page spans at most `limit` topics, plus the one it resumes in and the one it continues in.
+  // Fetch `limit` + 2 topics: each has at least one partition, the first may be fully listed already, and one more shows if a page follows.
   const names =
     topic === undefined
       ? await firstNames(turns, [...admin.topics()].filter(shows), { from: after?.topic, limit: limit + 2 })

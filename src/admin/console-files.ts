@@ -53,7 +53,7 @@ export function serveConsoleFile(
       ...securityOf(encrypted === true ? 'https' : 'http', name === PAGE ? nodes : []),
       vary: 'accept-encoding',
       ...(zipped === undefined ? {} : { 'content-encoding': 'gzip' }),
-      // The other file names contain a content hash.
+      // Only the HTML page must be revalidated. The other files can be cached forever, because their names contain a content hash.
       'cache-control': name === PAGE ? 'no-cache' : 'public, max-age=31536000, immutable',
     },
   }

@@ -1,5 +1,5 @@
-// The ids of the topics whose deletion this node has applied since it started. The metadata keeps no trace of a deleted topic, so this is
-// a backup's only proof that a topic was deleted, and not lost in a rollback (`backup/base-contents.ts`).
+// Remembers the ids of topics deleted since this node started. The metadata keeps no trace of them, and a backup needs the ids to
+// tell a deleted topic from one lost in a rollback (`backup/base-contents.ts`).
 
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 

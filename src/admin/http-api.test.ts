@@ -43,7 +43,6 @@ function fresh(): FakeCluster {
 interface Answer {
   readonly status: number | undefined
   readonly headers: Readonly<Record<string, unknown>>
-  // The body is what is under test: its shape is asserted, not assumed.
   readonly body: unknown
 }
 

@@ -70,7 +70,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     const { controller } = this.#parts
     const { errorCode, errorMessage } = await controller.setDraining(asNodeId(nodeId), draining)
     if (errorCode === ErrorCode.NONE) return { ok: true, value: undefined }
-    // The change definitely did not happen, whereas TIMED_OUT would mean an unknown outcome.
+    // NOT_CONTROLLER means that the change definitely did not happen, so do not report it as TIMED_OUT (unknown outcome).
     if (errorCode === ErrorCode.NOT_CONTROLLER) {
       return failed(
         'NO_LEADER',

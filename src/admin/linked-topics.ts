@@ -29,7 +29,7 @@ export class LinkedTopics {
     }
   }
 
-  /** What the link processes could not copy. */
+  /** Returns the problems that cluster links currently report. */
   problems(): SourceLinkProblem[] {
     const { links, linkReports } = this.#metadata.image
     return currentLinkProblems(linkReports.values(), links.values(), this.#clock.nowMs())
@@ -47,7 +47,7 @@ export class LinkedTopics {
   }
 }
 
-/** Only the controller reports them, so that each topic has one series. */
+/** Declares the metrics of linked topics. Only the controller reports values, so that each topic has one series. */
 export function declareLinkedTopicMetrics(metrics: Metrics, topics: LinkedTopics, isController: () => boolean): void {
   const gauge = (name: string, help: string, valueOf: (status: LinkStatus) => number | null): void =>
     metrics.readEach('gauge', { name, help: `${help}; reported by the controller`, labels: ['topic'] }, function* () {

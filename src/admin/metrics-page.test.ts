@@ -38,7 +38,6 @@ test('responds to any caller before the node is ready, and yields to the event l
     metrics: metricsPage(metrics, { timers: counting, log }),
     log,
   })
-  // Prometheus scrapes from another machine, under any host name.
   const listener = await new NodeHttp().listen({ host: '127.0.0.1', port: 0 }, (request) =>
     api({ ...request, remoteHost: '10.0.0.9', headers: { host: 'metrics.example' } }),
   )

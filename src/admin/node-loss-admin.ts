@@ -151,8 +151,9 @@ class NodeLossAdmin implements LossAdmin {
   }
 
   /**
-   * The metadata log records its own voters, so the longest replica knows them best. Every member must answer: a learner may hold
-   * committed topics that no voter has any more, and the replicas of a topic that the metadata forgets are deleted.
+   * Returns the nodes to query about the metadata log. `recorded` is unset because the log stores its own voters, so they are read
+   * from the longest replica. Learners must respond too: one may hold topics that all voters lost, and topics missing from the
+   * metadata are deleted.
    */
   #metadataVoters(): KnownVoters {
     const { voters, losses } = this.#options

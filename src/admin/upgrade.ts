@@ -16,7 +16,7 @@ export async function upgradeCluster(
   const before = levelOf(image)
   const level = nextLevel(image, knownLevels, buildOf)
   if (level === before) {
-    // This node may itself be the one that is not upgraded yet.
+    // Report what blocks the upgrade if any node supports a higher level. The blocking node may be this one.
     const known = [...image.brokers.values()].map(({ nodeId }) => buildOf(nodeId)?.levels.max ?? 0)
     const latest = Math.max(knownLevels.max, ...known)
     const obstacle = before < latest && levelObstacle(image, before + 1, buildOf)

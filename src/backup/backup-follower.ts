@@ -72,8 +72,8 @@ export class BackupFollower {
   }
 
   /**
-   * Replaces the set of topics. A new partition starts at its entry in `positions`, or else at its log start offset. At `sinceMs`
-   * (monotonic) the new partitions did not exist or were not followed.
+   * Replaces the set of followed topics. A new partition starts at its entry in `positions`, or else at its log start offset.
+   * `sinceMs` (monotonic) is the initial `upToMs` of new partitions.
    */
   follow(topics: Iterable<FollowedTopic>, positions: BackupPositions, sinceMs: number): void {
     const unwanted = new Map(this.#follower.partitions)

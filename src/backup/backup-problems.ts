@@ -1,4 +1,4 @@
-// What a running backup can't read at the moment. Everything else is still backed up.
+// Describes the data that a running backup currently can't read. Everything else is still backed up.
 
 export interface BackupProblem {
   /** A human-readable message that names the partition, topic or group. */

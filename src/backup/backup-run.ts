@@ -13,9 +13,9 @@ import { Pruner } from './pruner.ts'
 import { Condition } from '../env/condition.ts'
 
 export interface BackupOptions extends Omit<BackupBaseOptions, 'counts'> {
-  /** Starts a new base even if one exists. */
+  /** Starts a new full copy (base) even if one exists. */
   readonly isNewBase: boolean
-  /** A new base is started when the current one reaches this age. */
+  /** A new full copy (base) is started when the current one reaches this age. */
   readonly renewMs: number
   /** How many complete bases to keep once a new one completes. Undefined keeps all. */
   readonly keep: number | undefined
@@ -30,7 +30,7 @@ interface RunningBase {
 }
 
 const RENEW_CHECK_INTERVAL_MS = 60_000
-/** Applies to one-shot runs, which must end because a scheduled job reports trouble only by its exit code. */
+/** How long a one-shot run retries a failing partition. It must give up eventually, so that its exit code can report the problem. */
 const FETCH_TIMEOUT_MS = 15 * 60_000
 
 export class BackupRun {
@@ -96,7 +96,7 @@ export class BackupRun {
     // Opening the base has already started its readers, so they must be stopped.
     if (this.#isEnding) return base.end()
     await base.run(startedMs)
-    // Prune even without a new base: the run that created it may have been interrupted before it deleted the old ones.
+    // Delete old copies even if this run started no new one, because an earlier run may have been interrupted before deleting them.
     if (!this.#isEnding) await this.#deleteOld()
   }
 
@@ -106,7 +106,7 @@ export class BackupRun {
     const { env, store, isNewBase, renewMs } = this.#options
     const nowMs = env.clock.nowMs()
     const isDue = isNewBase || nowMs - (baseStartMsOf(newest) ?? nowMs) >= renewMs
-    // Always resume an incomplete base, or a job whose time limit is shorter than a full copy would never finish one.
+    // Always resume an incomplete copy. Otherwise a job whose time limit is too short for a full copy would never complete one.
     return !isDue || (await backupBaseStatus(store, newest)) === 'begun' ? newest : undefined
   }
 
@@ -118,7 +118,7 @@ export class BackupRun {
     let begun = known.next
     let current = await this.#start(known.current)
     let isDue = begun !== undefined || (this.#options.isNewBase && known.current !== undefined)
-    // An earlier process may have been interrupted before it had deleted the old bases.
+    // Delete surplus old copies now, because an earlier process may have been interrupted before deleting them.
     if (!isDue && bases.length > (this.#options.keep ?? Infinity)) await this.#deleteOldOnceCaughtUp(current)
     for (;;) {
       isDue ||= await this.#untilDue(current)
@@ -156,7 +156,7 @@ export class BackupRun {
     const [newest, ...older] = bases.toReversed()
     if (newest === undefined) return {}
     const condition = await backupBaseStatus(store, newest)
-    // Starting a new base is how an operator recovers from a damaged one.
+    // Do not resume a damaged copy if a new one was requested, because that is how an operator recovers from the damage.
     if (condition === 'damaged' && isNewBase) return {}
     if (condition !== 'begun') return { current: newest }
     for (const current of older) {
@@ -180,8 +180,8 @@ export class BackupRun {
   }
 
   /**
-   * Restores and pruning order bases by name, so the new name must sort last even if an earlier base was named by a clock that ran
-   * ahead.
+   * Returns a folder name that sorts after all existing copies, even if an earlier clock ran ahead. Restore and pruning order copies
+   * by name.
    */
   async #newFolder(nowMs: number): Promise<string> {
     const { store, name, env } = this.#options
@@ -220,7 +220,7 @@ export class BackupRun {
     }
   }
 
-  /** Waits for the new base to catch up first, because it cannot replace an old base that has read further. */
+  /** Deletes old copies once the new copy has caught up. Before that, an old copy may hold records that the new one lacks. */
   async #deleteOldOnceCaughtUp(running: RunningBase): Promise<void> {
     await running.base.complete(this.#options.env.clock.nowMs())
     if (!running.isOver) await this.#deleteOld()

@@ -1,5 +1,5 @@
-// The contents of one base, and the check whether a newer base replaces it. The newer base must be a later state of the same history,
-// so that anything it lacks was deleted by retention, compaction or an operator, and not lost.
+// Reads the contents of one base (a full backup copy) and checks whether a newer base makes it redundant. That is so only if
+// everything the newer base lacks was deleted on purpose (by retention, compaction or an operator) and not lost.
 
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -61,7 +61,7 @@ export class BaseContents {
     if (filled.length === 0) return undefined
     const surviving = filled.filter(({ topicId }) => newer.#topics.has(topicId))
     if (surviving.length === 0) return `${other} has none of its topics that contain records`
-    // Absence alone does not tell a deleted topic from one that was lost in a rollback.
+    // A topic missing from the newer copy may have been lost in a rollback, so count it as lost unless its deletion was reported.
     const absent = new Set(filled.map(({ topicId }) => topicId).filter((id) => !newer.#topics.has(id)))
     const lost = [...absent].filter((id) => !deletedTopics.has(id))
     if (lost.length > 0) {
@@ -88,7 +88,7 @@ export class BaseContents {
     return `topic${topicIds.length > 1 ? 's' : ''} ${names.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
   }
 
-  /** Whether the partition's log in `newer` continues the log that ended at `next` in this base. */
+  /** Whether `newer` holds the same log as this copy up to offset `next`, which means that no records were lost in between. */
   async #isContinued(
     own: PartitionPieces,
     { next, last }: Pick<PartitionEndBeforeLoss, 'next' | 'last'>,
@@ -101,7 +101,7 @@ export class BaseContents {
     const holding = later.pieces.find(({ from, to }) => from <= offset && offset < to)
     const before = await this.#batchAt(last, offset)
     const after = holding === undefined ? undefined : await this.#batchAt(holding, offset)
-    // Compaction leaves filler batches, and rewrites batches within their offset range.
+    // Compaction may have removed or rewritten the batch, so a missing batch, or another CRC in a compacted topic, is not data loss.
     if (before === undefined || after === undefined) return true
     if (before.baseOffset !== after.baseOffset) return false
     return before.crc === after.crc || this.#mayCompact(own) || newer.#mayCompact(own)

@@ -1,4 +1,4 @@
-// Keeps one base up to date: follows the cluster and writes what is new every few seconds.
+// Keeps one base (a full backup copy) up to date: follows the cluster and writes new data every few seconds.
 
 import { messageOfError } from '../base/error-text.ts'
 import { ClientError } from '../client/client-error.ts'
@@ -35,7 +35,7 @@ const IDLE_MS = 60_000
 /** Limit on the fetched data buffered while the previous chunk uploads, not counting one fetch in flight per broker. */
 const CHUNK_BYTES = 32 * 1024 * 1024
 const METADATA_POLL_MS = 2_000
-/** A deposed leader that does not know it yet may report "no new records" for up to this long. */
+/** The safety margin subtracted from `upToMs`, because a deposed leader may wrongly report "no new records" for this long. */
 const STALE_MS = 2_000
 const LOG_INTERVAL_MS = 60_000
 /** On shutdown, the time allowed for uploading the data already fetched. */
@@ -78,7 +78,7 @@ export class BackupBaseRun {
   #topicsUpToMs: number
   /** Topic ids by topic name. */
   #topicIds: ReadonlyMap<string, string> = new Map()
-  /** True once group offsets read by this run have entered the backup. */
+  /** True once this run has added group offsets that it read itself to the backup. */
   #hasOwnOffsets = false
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
@@ -138,7 +138,7 @@ export class BackupBaseRun {
     const { clusterId } = first
     const leavesOutSecrets = !secrets
     const writer = await ChainWriter.open({ store, env, folder, clusterId, leavesOutSecrets })
-    // A restore takes the newest base, so a new base of another cluster would hide the backup even if nothing were deleted.
+    // Refuse to write into another cluster's backup. A restore uses the newest copy, so ours would hide the existing ones.
     const owner = writer.clusterId === clusterId ? await clusterOfBackup(store, options.name) : writer.clusterId
     if (owner !== undefined && owner !== clusterId) {
       const message = `backup "${options.name}" belongs to cluster ${owner}, but this is cluster ${clusterId}: use another --name`
@@ -249,12 +249,15 @@ export class BackupBaseRun {
     counts.recordBytes.add(draft.bytes)
   }
 
-  /** Every record acknowledged before this wall-clock time is buffered in this process or already in the store. */
+  /** Every record acknowledged before this wall-clock time has been fetched: it is buffered or already in the store. */
   get #takenUpToMs(): number {
     return Math.max(this.#writer.upToMs, this.#readUpToMs)
   }
 
-  /** Like `#takenUpToMs`, but from this run's own reads only, or -1. The stored time proves nothing after the clock was set back. */
+  /**
+   * Every record acknowledged before this wall-clock time has been fetched by this run; -1 if unknown. It ignores the time stored by
+   * earlier runs, which is wrong if the clock was set back.
+   */
   get #readUpToMs(): number {
     const { clock } = this.#options.env
     const upToMs = this.#followedUpToMs
@@ -263,7 +266,7 @@ export class BackupBaseRun {
     return Math.floor(clock.nowMs() - (clock.monotonicMs() - upToMs))
   }
 
-  /** On the monotonic clock: every record that was acknowledged before then is in the draft or in the store. */
+  /** Every record acknowledged before this monotonic time is in the pending chunk or in the store. */
   get #followedUpToMs(): number {
     return Math.min(this.#follower.upToMs, this.#topicsUpToMs) - STALE_MS
   }
@@ -300,10 +303,10 @@ export class BackupBaseRun {
         if (copied === undefined || isNewer) this.#topicsUpToMs = askedMs
         this.#metadataFailure = undefined
         this.#releaseOffsets()
-        // The writer may have been waiting only for this metadata read.
+        // Wake the writer, which may have been waiting only for this metadata read.
         this.#due.wake()
       } catch (error) {
-        // Without the metadata, new topics would be left out of a backup that reports no lag.
+        // Stop if the metadata format is too new, because the backup would otherwise miss new topics while reporting no lag.
         if (error instanceof LaterMetadata) return this.#failure.reject(error)
         const reason = messageOfError(error)
         this.#metadataFailure = reason

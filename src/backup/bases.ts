@@ -23,7 +23,7 @@ export async function clusterOfBackup(
   backup: string,
 ): Promise<string | undefined> {
   for (const folder of (await listBases(store, backup)).toReversed()) {
-    // The first chunk is enough, and can be read in most damaged bases too.
+    // Try the first chunk first: it names the cluster, and is usually readable even if the copy is damaged.
     const clusterId = await firstChunk(store, folder).then(
       (index) => index?.clusterId,
       (error: unknown) => void damagedOr(error),
@@ -107,7 +107,7 @@ function damagedOr(error: unknown): 'damaged' {
 }
 
 export async function deleteBase(store: ObjectStore, folder: string): Promise<void> {
-  // Delete in reverse order, so that after an interruption the remainder still starts with its first chunk.
+  // Delete the newest objects first, so that an interruption leaves a chain that still starts at its first chunk.
   const names: string[] = []
   for await (const { name } of listAllObjects(store, folder)) names.push(name)
   for (let end = names.length; end > 0; end -= DELETE_BATCH_SIZE) {

@@ -1,5 +1,5 @@
-// Appends chunks to a base, and periodically a page that collects their indexes. Everything needed to resume is in the base's folder,
-// so the backup process keeps no local state.
+// Appends chunks to a backup copy, and periodically an index page that collects their indexes. Everything needed to resume is in the
+// object store, so the backup process keeps no local state.
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
@@ -36,7 +36,7 @@ export interface ChainWriterOptions {
   /** The base's folder, with a trailing slash. */
   readonly folder: string
   readonly clusterId: string
-  /** Drops the stored secrets because this run cannot update them: a restore would revive old passwords and deleted users. */
+  /** Set if this run has no key. Earlier secrets are then dropped, so that a restore cannot revive old passwords or deleted users. */
   readonly leavesOutSecrets?: boolean
   /** For tests. */
   readonly pageChunks?: number
@@ -53,7 +53,7 @@ export class ChainWriter {
   #earlierPages: string[]
   /** Chunks that are not in a page yet. */
   #unpaged: WrittenChunk[]
-  /** An early chunk of the chain. If it disappears, the base was deleted and anything appended to it cannot be restored. */
+  /** The id of an early chunk, checked periodically to detect that this backup copy has been deleted. */
   #witness: string | null
   #written = 0
   #writerCheckedMs: number
@@ -163,7 +163,7 @@ export class ChainWriter {
     this.#unpaged = []
   }
 
-  /** Of two concurrent writers, the one that is behind stops. Each writer's chain stays consistent. */
+  /** Throws WrittenByOther if a concurrent writer is ahead of this one, or if the backup copy was deleted. */
   async #checkForOtherWriters(own: string, persist: RetryStoreAction): Promise<void> {
     const { store, env, folder } = this.#options
     const nowMs = env.clock.monotonicMs()

@@ -31,7 +31,7 @@ export interface ChainTail {
   readonly head: IndexedChunk
 }
 
-/** The copy cannot be opened as of this chunk's time or later. */
+/** Thrown when a chunk is missing. The backup copy can then be opened only as of a time before that chunk. */
 export class MissingChunk extends ObjectStoreError {
   /** When the chunk was written, or undefined if its name cannot be parsed. */
   readonly writtenMs: number | undefined
@@ -58,7 +58,7 @@ export async function openChainTail(
   atMs = Infinity,
 ): Promise<ChainTail | undefined> {
   const pages = await wordsUpTo(store, pageFolder(folder), 0, atMs)
-  // After concurrent writers, the last page may belong to the losing chain.
+  // Try the index pages from newest to oldest, because the newest may come from a concurrent writer whose chain was abandoned.
   for (const last of [...pages.toReversed(), undefined]) {
     const from = last === undefined ? 0 : last.number + 1
     const listed = await wordsUpTo(store, chunkFolder(folder), from, atMs)
@@ -143,7 +143,7 @@ function chainAfter(before: string | null, chunks: readonly IndexedChunk[]): rea
       word = chunk.index.previous
       chunk = word === null ? undefined : byWord.get(word)
     }
-    // On a tie the first chain wins, which is the rule that the writers apply too.
+    // If two chains are equally long, the first by name wins. Concurrent writers use the same rule to decide which one stops.
     if (word === before && chain.length > longest.length) longest = chain
   }
   return longest.toReversed()

@@ -1,9 +1,8 @@
-// The index at the end of each backup chunk: which offsets of which partitions the chunk holds, where each piece lies in it, and
-// where the cluster state is stored. Chunks are never rewritten, so this format must stay readable forever.
+// The index at the end of each backup chunk: which offset ranges (pieces) of which partitions the chunk holds, where they lie in it,
+// and where the cluster state is stored. Chunks are never rewritten, so this format must stay readable forever.
 //
-// A chunk has version 1 only if it holds something that a restore of version 0.2.0 would get wrong: transactional batches, whose
-// aborted records it would expose, or offsets of share groups. That version reads every index before it changes anything, and refuses
-// version 1.
+// Index version 1 is written only for data that Chronik 0.2.0 would restore incorrectly: transactional batches (it would expose
+// aborted records) and share group offsets. Chronik 0.2.0 rejects index version 1 before it changes anything.
 
 import { encodeVersioned, type InputOf, type ValueOf, versioned } from '../protocol/message.ts'
 import {
@@ -69,7 +68,7 @@ export const chunkIndex = versioned({
     field('secrets', nullable(place)),
     field('offsets', nullable(place)),
     field('topics', array(struct([field('topicId', uuid), field('pieces', array(piece))]))),
-    /** This chunk itself stores `offsets`, and they include a share group's. */
+    /** True if this chunk stores group offsets that include a share group. */
     field('hasShareGroups', bool, { since: 1, default: false }),
     /** See `topic-defaults.ts`. Null: unknown. Version 0.2.0 does not write the tag, and skips it when reading. */
     field('topicDefaults', nullable(array(struct([field('name', string), field('value', string)]))), {

@@ -114,7 +114,7 @@ export class ClusterFollower<P extends FetchablePartition> {
 
   #assign(): void {
     for (const partition of this.#leaderless) {
-      // The topic may have been deleted and re-created under the same name.
+      // Skip the partition if its topic was deleted and re-created under the same name.
       if (this.#cluster.topic(partition.topic)?.topicId !== partition.topicId) continue
       const leader = this.#cluster.leaderOf(partition.topic, partition.partition)
       if (leader === undefined) continue

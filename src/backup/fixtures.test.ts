@@ -92,7 +92,6 @@ async function write(store: ObjectStore): Promise<void> {
   await writeChunk(writer, [pieceOf(4, 5)])
   await writeChunk(writer, [pieceOf(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
   const ended = [transactional(5, 7), transactional(6, 8), transactional(7, 7, CONTROL_BIT)]
-  // The next writer must keep the chunk's index version when it copies the index into a page.
   await writeChunk(await openWriter(store, { env }), ended, { upToMs: 6 })
   parts.takeOffsets(encodeOffsets([SHARE_GROUP], new Map([['orders', TOPIC_ID]])))
   const next = await openWriter(store, { env, pageChunks: 2 })

@@ -50,7 +50,6 @@ test('reaching a high watermark advances upToMs to the time at which that waterm
     return partition.upToMs
   }
   assert.equal(take(0, 2, 4, 10), -Infinity)
-  // Producers write as fast as the backup reads, so it never reaches the log end but still makes progress.
   assert.equal(take(2, 4, 8, 20), 10)
   assert.equal(take(4, 6, 12, 30), 10)
   assert.equal(take(6, 8, 12, 40), 20)

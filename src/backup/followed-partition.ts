@@ -37,8 +37,8 @@ export class FollowedPartition implements FollowedPartitionId {
   /** True if the position has jumped. The next fetch then yields a piece even if it has no records. */
   #hasMoved = false
   /**
-   * The previous position, kept while the new log start is unconfirmed: it was looked up by topic name, which may now be another
-   * topic's.
+   * The position to return to if a skip to the log start offset proves wrong. That offset is looked up by topic name, so it may
+   * belong to a re-created topic.
    */
   #before: { readonly position: BackupPosition; readonly missed: number } | undefined
   /** The high watermark in the last fetch response, or Infinity before the first. */
@@ -53,7 +53,7 @@ export class FollowedPartition implements FollowedPartitionId {
   /** When the last fetch that succeeded was sent; undefined before the first. */
   fetchedMs: number | undefined
 
-  /** `position` is undefined if the backup has nothing of the partition. At `sinceMs` it was empty or had been read completely. */
+  /** `position` is undefined if the backup has no data of the partition yet. `sinceMs` is the initial value of `upToMs`. */
   constructor(of: FollowedPartitionId, position: BackupPosition | undefined, sinceMs: number) {
     this.topic = of.topic
     this.topicId = of.topicId

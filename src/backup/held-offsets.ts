@@ -1,6 +1,5 @@
-// Group offsets that were read but may not enter the backup yet. A committed offset says that the output for the records below it was
-// acknowledged, so the backup must have everything that was acknowledged before the offset was read. Otherwise a restored consumer would
-// skip input whose output is not in the backup.
+// Delays group offsets until the backup has every record that was acknowledged before they were read. Otherwise a restored consumer
+// could skip input whose output records are not in the backup.
 
 import type { EncodedOffsets } from './cluster-state.ts'
 

@@ -17,7 +17,7 @@ export async function listChunkIds(
   const after = from === 0 ? '' : `${folder}${listKeyBeforeChunk(from)}`
   for await (const { name, bytes } of listAllObjects(store, folder, after)) {
     const word = parseChunkId(name.slice(folder.length))
-    // Some stores start the listing earlier than requested.
+    // Filter by number again, because some object stores start the listing earlier than requested.
     if (word !== undefined && word.number >= from) words.push({ ...word, bytes })
   }
   return words.toSorted((a, b) => (a.word < b.word ? -1 : 1))

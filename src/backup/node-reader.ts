@@ -27,7 +27,7 @@ export interface FetchablePartition {
   readonly topicId: string
   readonly partition: number
   readonly name: string
-  /** Set if the host knows, and reports, why the partition can't be read. */
+  /** Why the partition can't be read. If set, the owner reports the problem, so the reader logs no warning of its own. */
   readonly waitingFor?: string | undefined
   place(leaderEpoch: number): SessionFetchPosition
   /** Called when a fetch sent at `askedMs` returned nothing new for the partition. */
@@ -76,8 +76,8 @@ interface LedPartition<P> {
   readonly partition: P
   readonly epoch: number
   /**
-   * False until the leader has answered ListOffsets. A new leader's high watermark may be below what its predecessor acknowledged, so
-   * until then reaching it does not count as being caught up.
+   * False until the leader has answered ListOffsets. Before that, a new leader's high watermark may be stale, so reaching it does not
+   * mean that the reader has caught up.
    */
   isSure: boolean
 }
@@ -91,7 +91,10 @@ export class NodeReader<P extends FetchablePartition> {
   readonly #dropped = new Map<string, P>()
   #lane: RequestLane
   #session: FetchSession
-  /** A partition was just moved to its log start offset. A fetch that waits for more bytes could find that the start has moved again. */
+  /**
+   * True if a partition was just reset to its log start offset. The next fetch then returns at once, before retention moves that
+   * offset again.
+   */
   #isAtLogStart = false
   #isRunning = false
   #isClosed = false
@@ -171,7 +174,7 @@ export class NodeReader<P extends FetchablePartition> {
       answerMs: this.#host.limits.fetchWaitMs,
     })
     const unlessMoved: AwaitResponse = (answer) => {
-      // The response may reject after the race is over.
+      // Prevent an unhandled rejection if the request fails after `moved` has won the race.
       answer.catch(() => undefined)
       return Promise.race([answer, moved])
     }
@@ -228,7 +231,10 @@ export class NodeReader<P extends FetchablePartition> {
     return outOfRange
   }
 
-  /** A session reports only changes, so a partition that replaces one at the same position would never learn its high watermark. */
+  /**
+   * Starts a new fetch session if a partition was dropped and added again. An incremental fetch would never report its unchanged high
+   * watermark.
+   */
   #renewSessionIfReplaced(): void {
     const isReplaced = [...this.#dropped].some(([key, old]) => (this.#led.get(key)?.partition ?? old) !== old)
     this.#dropped.clear()

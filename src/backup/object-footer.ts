@@ -69,7 +69,7 @@ export function decodeBackupPart<Value>(format: MessageFormat<Value, never>, byt
   }
 }
 
-/** An object of the backup is missing or corrupt. Other errors of the store say nothing about the backup. */
+/** Whether the error means that a backup object is missing or corrupt, as opposed to a failure of the object store. */
 export const isBackupDamage = (error: unknown): error is ObjectStoreError =>
   error instanceof ObjectStoreError && (error.code === 'not-found' || error.code === 'corrupt')
 

@@ -35,11 +35,14 @@ export interface PartitionPieces {
   /** The first offset that is not in the backup. */
   readonly next: number
   /**
-   * Runs of complete batches, in offset order. The first may start below the log start offset. If a piece's `to` is below the end of
-   * its batches, the cluster lost the records from `to` on, and the next piece has their replacements.
+   * The stored runs of record batches, in offset order. The first may start below the log start offset. If a run has batches beyond
+   * its `to`, the cluster lost those records, and the next run holds the records that replaced them.
    */
   readonly pieces: readonly StoredPiece[]
-  /** The partition's end before each time the cluster lost records that were already backed up, oldest first. */
+  /**
+   * One entry for each time the cluster lost records that were already backed up: where the partition ended before the loss. Oldest
+   * first.
+   */
   readonly beforeLosses: readonly PartitionEndBeforeLoss[]
 }
 
@@ -125,8 +128,8 @@ export class OpenBackup {
   }
 
   /**
-   * For each topic, returns the last time at which this copy was complete and contained it. Topics that are not in its recent
-   * metadata are left out. Throws ObjectStoreError.
+   * For each topic, returns the latest time from which this backup copy can restore it. Topics that are not in the copy's recent
+   * metadata are omitted. Throws ObjectStoreError.
    */
   async lastTimesWith(topics: readonly string[]): Promise<ReadonlyMap<string, number>> {
     const times = new Map<string, number>()
@@ -158,7 +161,7 @@ export class OpenBackup {
 
   /** Yields the recent metadata versions, newest first, each with the last time at which it was current in a complete copy. */
   async *#recentMetadata(): AsyncGenerator<{ state: MetadataState; lastMs: number }> {
-    // Keyed by the chunk that stores the version. Later chunks refer to it until the metadata changes.
+    // The metadata versions, keyed by the chunk that stores each. Later chunks refer to that chunk until the metadata changes.
     const versions = new Map<string, { readonly place: ChunkByteRange; readonly lastMs: number }>()
     for await (const { index } of this.chunks()) {
       const { metadata: place, upToMs, writtenMs: lastMs } = index
@@ -183,7 +186,7 @@ export class OpenBackup {
     }
   }
 
-  /** Returns the pieces of each partition of these topics that ever had records or a log start offset, by `fetchPositionKey`. */
+  /** Returns where the records of each partition of these topics are stored, keyed by `fetchPositionKey`. Unused partitions are omitted. */
   async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionPieces>> {
     const found = new Map<string, PieceCollector>()
     let previousMs = -1
@@ -222,10 +225,10 @@ class PieceCollector {
     this.#partition = partition
   }
 
-  /** `previousMs`: when the chunk before this one was written. Throws ObjectStoreError. */
+  /** Adds the partition's next offset range. `previousMs` is when the preceding chunk was written. Throws ObjectStoreError. */
   add(added: RecordPiece, object: string, previousMs: number): void {
     const { from, to, at, bytes, crc, maxTimestampMs, isTransactional, logStart, missed } = added
-    // A restore would silently turn such a gap into empty batches.
+    // Fail on an unexplained offset gap, because a restore would silently fill it with empty batches.
     if (from > Math.max(this.#next + missed, logStart)) {
       const gap = `offsets ${this.#next} to ${from - 1} of ${this.#topicId}-${this.#partition}`
       throw new ObjectStoreError('corrupt', `${object}: ${gap} are missing`)

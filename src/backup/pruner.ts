@@ -1,5 +1,5 @@
-// Deletes old bases of a backup (`--keep`). A base is deleted only if `keep` newer bases are complete, have just been read back
-// without errors, and each replace it (`base-contents.ts`).
+// Deletes old bases (full backup copies) for `--keep`. A base is deleted only if `keep` newer bases are complete, have just been
+// verified, and each make it redundant (`base-contents.ts`).
 
 import { assert } from '../base/assert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -36,7 +36,7 @@ export class Pruner {
   readonly #reading: Pick<ObjectStore, 'get' | 'list'>
   /** The first problem found in each base that was read back, or null if it is intact. */
   readonly #problems = new Map<BaseContents, string | null>()
-  /** The ids of deleted topics, collected from the base being judged and all newer ones. */
+  /** The ids of topics reported as deleted in the backup copies opened so far. */
   readonly #deletedTopics = new Set<string>()
 
   constructor(options: PrunerOptions) {
@@ -56,7 +56,7 @@ export class Pruner {
     assert(keep >= 1, 'pruning keeps at least one base')
     const deleted: string[] = []
     const held: PruneResult['held'][number][] = []
-    // Complete bases that stay, newest first.
+    // The complete backup copies that are kept, newest first.
     const newer: BaseContents[] = []
     try {
       const folders = await listBases(this.#reading, name)
@@ -123,7 +123,7 @@ export class Pruner {
         for (const id of await backup.deletedTopics()) this.#deletedTopics.add(id)
         return await BaseContents.read(this.#reading, backup)
       }
-      // Objects that form no chain may be what is left of a damaged base, or not ours at all.
+      // Treat objects that form no chunk chain as damage, so that they are kept: they may be a damaged copy, or another program's files.
       const { objects } = await this.#reading.list(folder, '')
       return objects.length === 0 ? 'empty' : { damage: 'its objects do not form a backup' }
     } catch (error) {

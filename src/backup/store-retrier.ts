@@ -11,7 +11,7 @@ export class StoreRetrier {
   readonly #env: Pick<Env, 'timers' | 'random' | 'log' | 'clock'>
   readonly #quietLog: QuietLog
   readonly #onFailure: () => void
-  /** True after the first success. A refusal before that means wrong settings, which an operator must fix. */
+  /** True once a request has succeeded. Until then, access errors are not retried, because they indicate wrong settings. */
   #hasWorked = false
   #deadline: Deadline | undefined
 
@@ -47,7 +47,7 @@ export class StoreRetrier {
 
   #isRetriable(error: unknown): error is ObjectStoreError {
     if (!(error instanceof ObjectStoreError)) return false
-    // A refusal after a success may be temporary: credentials are rotated, or a permission is briefly revoked.
+    // Retry access errors if the store worked earlier, because credentials may be rotating or a permission briefly revoked.
     return error.code === 'unavailable' || (error.code === 'refused' && this.#hasWorked)
   }
 }

@@ -1,5 +1,5 @@
-// The broker defaults of the topic configs that decide which records are deleted or refused. They come from the nodes' own config files
-// too, so the metadata does not have them: a backup records them, and a restore compares them with those of its target.
+// The broker defaults for the topic configs that decide which records are deleted or rejected. Static broker configs are not in the
+// metadata, so a backup records these defaults and a restore compares them with the target cluster's.
 
 import { compareLongs } from '../base/config/parse.ts'
 import { ConfigSource, describeTopicConfigs } from '../base/config/resolve.ts'

@@ -91,7 +91,8 @@ class ChunkCheck {
         const batches = content?.subarray(at, at + bytes)
         const isWhole = batches === undefined || crc32c(batches) === crc
         if (!isWhole) this.#problems.push(`${object}: ${offsetsOf(topicId, piece)} are damaged`)
-        // The first piece starts at the log start. A piece that starts before the previous one's end replaces the overlap.
+        // Check for an offset gap after the previous range, or after the log start offset. Overlaps are valid: the newer range
+        // replaces the older.
         const known = this.#positions.of(topicId, partition)?.next
         const expected = known ?? Math.min(from, logStart)
         if (from > expected + missed) {

@@ -38,7 +38,7 @@ describe('a bag', () => {
     const collect = runInNewContext('gc') as (options?: { readonly type: 'minor' }) => void
     const bag = new Bag<number[]>()
     let last = bag.add([])
-    collect() // promotes the bag and its contents to the old generation
+    collect() // A full collection promotes the bag and its contents to the old generation.
     collect()
     const before = getHeapStatistics().used_heap_size
     for (let i = 0; i < 2_000; i++) {
@@ -48,6 +48,6 @@ describe('a bag', () => {
     }
     collect({ type: 'minor' })
     const kept = getHeapStatistics().used_heap_size - before
-    assert.ok(kept < 1e6, `${kept} bytes`) // a Set with the same churn retains 3 MB
+    assert.ok(kept < 1e6, `${kept} bytes`) // For comparison, a Set retains 3 MB after the same additions and removals.
   })
 })

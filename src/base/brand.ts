@@ -7,8 +7,8 @@ export type Brand<T, Name extends string> = T & { readonly [brand]: Name }
 /** A Kafka offset in one partition: 0, 1, 2, … */
 export type Offset = Brand<number, 'Offset'>
 /**
- * A replica's local log start offset: the first offset on its own disk. The type differs from `Offset`, which messages carry, because
- * a replica that mistook it for the log start offset would delete records that consumers can still fetch.
+ * A replica's local log start offset: the first offset on its own disk. It has a separate type so that it cannot be mistaken for the
+ * log start offset, which would make a replica delete records that consumers can still fetch.
  */
 export type LocalLogStartOffset = Brand<number, 'LocalStart'>
 /** Kafka's leader epoch, which is the Raft term of that partition's group. -1 where Kafka has none. */

@@ -1,5 +1,6 @@
-// The lease on a cluster's prefix in the object store, as recorded in the metadata (decision 0031). Every renewal is committed before
-// its marker object is written, so a marker that is missing from up-to-date metadata was written by another copy of the cluster.
+// The lease on a cluster's prefix in the object store, as recorded in the metadata (decision 0031). Each renewal is committed to the
+// metadata first and then written to the store as a marker object. So if the store holds a marker that the current metadata does not
+// list, another copy of the cluster wrote that marker.
 
 export interface BucketLease {
   /** Grows with every renewal. */
@@ -10,7 +11,7 @@ export interface BucketLease {
 
 /** A compare-and-set of the lease. */
 export interface BucketLeaseChange {
-  /** The newest id of the lease being replaced, or null if there is no lease yet. */
+  /** The latest renewal id that the current lease must have for the change to apply, or null if there is no lease yet. */
   readonly replaces: string | null
   readonly generation: number
   readonly id: string

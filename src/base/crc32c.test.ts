@@ -7,7 +7,7 @@ import { crc32c, crc32cTable, crc32cCombine } from './crc32c.ts'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 
-/** Bit by bit, straight from the definition. */
+/** A reference implementation that computes CRC-32C one bit at a time. */
 function reference(bytes: Uint8Array): number {
   let crc = 0xffffffff
   for (const byte of bytes) {

@@ -9,7 +9,7 @@ type NativeCrc32c = (bytes: Uint8Array, seed?: number) => number
 const NATIVE_BYTES_MIN = 300
 const POLYNOMIAL_REVERSED = 0x82f63b78
 
-/** The polynomial 1. */
+/** The constant polynomial 1, in the reversed bit order that the CRC uses. */
 const ONE = 0x8000_0000
 
 const POWER_CACHE_SLOTS = 256
@@ -114,7 +114,7 @@ function loadNative(): NativeCrc32c | undefined {
     const check = loaded.crc32c(new TextEncoder().encode('123456789'))
     return check === 0xe3069283 ? loaded.crc32c : undefined
   } catch {
-    // No prebuilt binary for this platform: the tables give the same results, slower.
+    // The native module could not be loaded, so `crc32c` falls back to the slower table-driven implementation.
     return undefined
   }
 }

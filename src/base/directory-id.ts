@@ -14,7 +14,7 @@ export function directoryGeneration(directoryId: string): number {
   return at < 0 ? 0 : Number.parseInt(directoryId.slice(at + 1), 10)
 }
 
-/** Returns the id of the directory that replaces `lost`. `own` is the random id that the new directory was created with. */
+/** Returns the id of the directory that replaces `lost`. `own` is the random id generated for the new directory. */
 export function successorDirectoryId(lost: string, own: string): string {
   return `${originalDirectoryId(lost)}+${directoryGeneration(lost) + 1}.${own}`
 }

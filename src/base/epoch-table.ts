@@ -1,6 +1,6 @@
-// The epochs of a log and their start offsets (law R1). An epoch start M(epoch, start) is a real, zero-width log entry, so the table
-// is part of the log and is never collapsed, even for an epoch without records. Kafka's counterpart, LeaderEpochFileCache, truncates
-// by offset, which would lose acknowledged data here.
+// The epochs of a log and their start offsets (law R1). Each epoch start counts as a log entry, although it occupies no offset, so
+// the table keeps even the epochs that have no records. The table is truncated by epoch. Truncating by offset, as Kafka's
+// LeaderEpochFileCache does, would lose acknowledged data here.
 
 import { assert } from './assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from './brand.ts'
@@ -59,11 +59,10 @@ export class EpochTable {
     while ((this.#entries.at(-1)?.epoch ?? NO_EPOCH) > to.epoch) this.#entries.pop()
   }
 
-  /** Drops the entries below the log start offset, except the last one, whose epoch extends to it. */
+  /** Drops the entries that start below `logStart`, except the last of them, because its epoch may still have records in the log. */
   advanceLogStart(logStart: Offset): void {
     let keepFrom = 0
     for (let i = 1; i < this.#entries.length && this.#at(i).start < logStart; i++) keepFrom = i
-    // This keeps the last entry that starts strictly below the log start offset, and all entries that start exactly at it.
     this.#entries.splice(0, keepFrom)
   }
 
@@ -90,9 +89,9 @@ export class EpochTable {
    * Returns the largest known epoch ≤ `epoch` and its end offset, which is the next epoch's start or the log end offset (KIP-320).
    * Returns undefined if `epoch` is -1 or above the last epoch.
    *
-   * An epoch below all known ones was deleted with its records, and ends where the first known epoch starts. Epoch 0 never occurs in
-   * this log, because the first leader's epoch is at least 1. A client that asks for it got it from Apache Kafka, where new topics
-   * are in epoch 0, so the result reports no truncation.
+   * An epoch below all known ones was deleted with its records, and ends where the first known epoch starts. Epoch 0 is special:
+   * Chronik's epochs begin at 1, so a client can only have learned epoch 0 from Apache Kafka. Such a client gets the log end offset,
+   * so that it detects no truncation.
    */
   endOf(epoch: LeaderEpoch, logEnd: Offset): { epoch: LeaderEpoch; end: Offset } | undefined {
     if (epoch < 0 || epoch > this.last) return undefined

@@ -1,6 +1,6 @@
-// An era is a range of one million leader epochs. After an operator accepts data loss (decision 0023), the epochs used so far may be
-// unknown, so the log jumps to a new era, far above all known epochs, and no epoch is reused. Elections alone do not leave the first
-// era in practice, because that takes a million of them.
+// An era is a range of one million leader epochs. When an operator accepts data loss (decision 0023), the highest epoch used so far
+// may be unknown. To avoid reusing an epoch, the log then jumps to the next era. In practice, ordinary elections never reach the next
+// era, because that would take a million of them.
 
 import { asLeaderEpoch, type LeaderEpoch } from './brand.ts'
 

@@ -1,4 +1,4 @@
-// The text of a caught value, which need not be an Error.
+// Extracts the message or stack trace from a caught value, which may not be an Error.
 
 export function messageOfError(error: unknown): string {
   return error instanceof Error ? error.message : String(error)

@@ -10,7 +10,7 @@ export class Failure extends Error {
   override readonly name = 'Failure'
   readonly exitCode: ExitCode
   constructor(message: string, options: { readonly exitCode?: ExitCode; readonly cause?: unknown } = {}) {
-    // Many messages quote user input, which may be a URL with credentials.
+    // Redact the message, because it may quote user input such as a URL with credentials.
     super(withoutSecrets(message), options.cause === undefined ? undefined : { cause: options.cause })
     this.exitCode = options.exitCode ?? 1
   }

@@ -10,7 +10,10 @@ export class FairQueue<Item> {
     this.#max = max
   }
 
-  /** Adds an item. If the queue is full, returns the dropped item: the newest of the caller with the most items, or `item` itself. */
+  /**
+   * Adds an item and returns the item that was dropped, if any. A full queue drops the newest item of the caller with the most items,
+   * which may be `item` itself.
+   */
   push(caller: string, item: Item): Item | undefined {
     const own = this.#byCaller.get(caller) ?? []
     const crowd = this.#size < this.#max ? undefined : this.#longest()

@@ -9,8 +9,8 @@ export interface FeatureLevelRange {
 }
 
 /**
- * The feature level at which each format begins. A level that any cluster may have reached never changes; a new format takes the next
- * one.
+ * The feature level that introduces each format. A level is frozen once any cluster may have reached it, so a new format needs a new
+ * level.
  */
 export const Level = {
   /** The formats of builds that predate feature levels (commit 4b2af65). */
@@ -47,13 +47,16 @@ export const Level = {
   SHARE_GROUPS: 10,
   /** The schema registry's internal topic exists; topics may have the configs that validate schema ids. */
   SCHEMA_REGISTRY: 11,
-  /** Epoch starts carry voters; replicas have floors and tombstones; the metadata holds members and reassignments; nodes join. */
+  /**
+   * Dynamic membership: nodes can join, epoch starts record the voters, replicas can be added and removed, and the metadata holds
+   * members and reassignments.
+   */
   MEMBERSHIP: 12,
   /** One frame between two nodes carries the messages of many Raft groups. */
   BATCHED_FRAMES: 13,
   /** Topics may be linked to a source cluster. */
   LINK: 14,
-  /** Every version that can open the directory trims an offset index before it cuts the segment (decision 0056). */
+  /** Every build that supports this level trims a segment's offset index before truncating the segment (decision 0056). */
   TRIMMED_INDEXES: 14,
   /** The metadata holds what each link process could not copy. */
   LINK_REPORTS: 15,
@@ -61,7 +64,7 @@ export const Level = {
   REGISTRY_OPTIONS: 15,
   /** A linked or restored batch keeps a maximum timestamp outside [-1, 2^53) in its header. */
   WIDE_BATCH_HEADERS: 15,
-  /** A node pauses the other nodes' deliveries to a member of a share group during a record's last attempt. */
+  /** During a record's last delivery attempt, a node can make the other nodes pause their deliveries to the same share group member. */
   SHARE_PAUSES: 15,
 } as const
 

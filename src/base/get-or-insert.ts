@@ -1,4 +1,4 @@
-// Map lookup with a default that is stored.
+// A helper that looks up a key in a map and inserts a value if the key is missing.
 
 /** A Map or a WeakMap. */
 interface Lookup<Key, Value> {

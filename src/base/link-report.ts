@@ -6,7 +6,10 @@ import { isLinked, type TopicLink } from './topic-link.ts'
 export const LINK_PROBLEM_KINDS = ['topic', 'config', 'group', 'acl', 'quota', 'schema'] as const
 export type LinkProblemKind = (typeof LINK_PROBLEM_KINDS)[number]
 
-/** `error`: something is missing or stale here. `warning`: it differs from the source by design. These strings are persisted. */
+/**
+ * An `error` means that the copy is missing or stale, and a `warning` that it differs from the source by design. These strings are
+ * persisted.
+ */
 export const LINK_PROBLEM_SEVERITIES = ['error', 'warning'] as const
 export type LinkProblemSeverity = (typeof LINK_PROBLEM_SEVERITIES)[number]
 
@@ -31,7 +34,7 @@ export interface LinkProblemSummary {
 
 export interface LinkReport {
   readonly sourceClusterId: string
-  /** Identifies the link's choice of topics. A report replaces the one with the same source and selection. */
+  /** Identifies the set of topics that the link copies. A new report replaces the stored one with the same source cluster and selection. */
   readonly selection: string
   /** The time of the report, on the controller's clock. */
   readonly reportedAtMs: number
@@ -72,7 +75,10 @@ export const isLinkReportLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: n
 export const cutToLength = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`
 
-/** Groups problems for a report, errors first. Every problem is counted, and one kind cannot crowd out another. */
+/**
+ * Groups problems for a report, errors first. Size limits apply per kind of problem, and problems that are not listed are still
+ * counted.
+ */
 export function summarizeLinkProblems(problems: readonly LinkProblem[]): LinkProblemSummary[] {
   return LINK_PROBLEM_SEVERITIES.flatMap((severity) =>
     LINK_PROBLEM_KINDS.flatMap((kind) => {
@@ -109,7 +115,7 @@ export const linkReportLength = (problems: readonly LinkProblemSummary[]): numbe
     .flatMap(({ kind, severity, message, names }) => [kind, severity, message, ...names])
     .reduce((sum, { length }) => sum + length + 1, 0)
 
-/** The problems of the links that are running, and the last known ones of sources that still have linked topics. */
+/** Returns the problems in the reports of running links. An expired report is included if its source cluster still has linked topics. */
 export function currentLinkProblems(
   reports: Iterable<LinkReport>,
   links: Iterable<Pick<TopicLink, 'phase' | 'sourceClusterId'>>,
@@ -132,7 +138,7 @@ export function distinctLinkProblems(reports: readonly LinkReport[]): SourceLink
   return [...distinct.values()].toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** The sources of these topics for which no link process has stored a report. */
+/** Returns the ids of the source clusters that have linked topics in `links` but no report in `reports`. */
 export function unreportedLinkSources(
   links: readonly Pick<TopicLink, 'sourceClusterId'>[],
   reports: readonly LinkReport[],

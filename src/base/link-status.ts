@@ -53,7 +53,7 @@ export function linkStatusOf(
   }
 }
 
-/** A saturating sum, because each source offset may be near the largest safe integer. */
+/** Sums the values, capping the result at the largest safe integer, because a single source offset may already be close to it. */
 const cappedSum = (values: readonly number[]): number =>
   values.reduce((sum, value) => Math.min(sum + value, Number.MAX_SAFE_INTEGER), 0)
 

@@ -99,7 +99,6 @@ test('an ambiguous or nonexistent date is rejected with the reason', () => {
   for (const text of ['', 'soon', '12:00', '2026', 'maybe 3', '2026-12-20-1']) {
     assert.match(read(text), /not a date/, text)
   }
-  // Day-first and month-first give the same date here.
   assert.equal(read('12.12.2026'), '2026-12-11T15:00:00.000Z')
 })
 

@@ -18,7 +18,7 @@ export type PrimitiveFormat = (typeof PRIMITIVE_FORMATS)[number]
 /** Every format except `string`, which needs no conversion. */
 export type BinaryFormat = Exclude<PrimitiveFormat, 'string'>
 
-/** A decoded key or value. It has either `error`, or both `text` and `json`. */
+/** A decoded key or value: `text` and `json` are set on success, and `error` on failure. */
 export interface DecodedPrimitive {
   readonly format: BinaryFormat
   readonly text?: string
@@ -90,7 +90,7 @@ function floating(size: 4 | 8): Serde {
   }
 }
 
-/** The float nearest to 0.1 is printed as 0.1, not as 0.10000000149011612. */
+/** Returns the shortest decimal that rounds to the same 32-bit float, such as 0.1 for 0.10000000149011612. */
 function shortestFloat(value: number): number {
   for (let digits = 1; ; digits++) {
     const rounded = Number(value.toPrecision(digits))

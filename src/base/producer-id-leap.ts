@@ -1,19 +1,22 @@
 // Keeps the producer ids of different clusters disjoint. A producer keeps its id when its cluster is replaced, and if two producers
 // share an id, the batches of one are dropped as duplicates of the other's (decision 0029).
 //
-// Nodes cache blocks of ids. The allocator therefore skips ahead much further than any normal allocation, and a node that sees it far
-// above its cached block requests a new block.
+// To avoid another cluster's ids, the allocator skips ahead by `LEAP`, which is far more than any normal allocation. Nodes cache
+// blocks of ids, so a node that sees such a gap above its cached block discards the block and requests a new one.
 
 import { crc32c } from './crc32c.ts'
 
 const LEAP = 2 ** 33
-/** Multiplied by any 32-bit checksum, this stays below half of the producer ids of one era (`controller.ts`). */
+/**
+ * The distance between the lowest producer ids of two clusters is a multiple of this value. Any 32-bit checksum times this value
+ * stays within the first half of an era's id range (`controller.ts`).
+ */
 const CLUSTER_SPACING = 100
 
 /** Producer ids from this value on are never assigned. They mark restored batches. */
 export const RETIRED_PRODUCER_IDS_FROM = 2 ** 52
 
-/** The allocator refuses to skip further than this, so it never reaches the retired ids. */
+/** The highest producer id that the allocator may skip to, which keeps it well below `RETIRED_PRODUCER_IDS_FROM`. */
 export const PRODUCER_ID_SKIP_MAX = 3 * 2 ** 50
 
 /** The lowest producer id that a cluster may assign. It is positive and derived pseudo-randomly from the cluster id. */
@@ -28,5 +31,5 @@ export function nextProducerIdBlockStart(next: number, usedBelow: number): numbe
   return usedBelow > 0 && next < usedBelow + LEAP ? Math.max(next, usedBelow) + LEAP : next
 }
 
-/** Whether the block that ends at `end` was allocated before a leap, given that the cluster has assigned all ids below `next`. */
+/** Whether the allocator has skipped ahead since it handed out the id block that ends at `end`. `next` is the first unassigned id. */
 export const isProducerIdBlockStale = (end: number, next: number): boolean => next - end >= LEAP / 2

@@ -7,7 +7,7 @@ export function withoutSecrets(text: string): string {
   return (
     text
       .replaceAll(/-----BEGIN [A-Z ]*PRIVATE KEY-----[^]*?(?:-----END [A-Z ]*-----|$)/g, REDACTED)
-      // A password may contain any character, but digits followed by a slash or comma are taken as a port.
+      // Redact `user:password@` in URLs. A colon followed by digits and a slash or comma starts a port, not a password.
       .replaceAll(/(?<=:\/\/)(?:[^\s/:@[]*:(?!\d+[/,])\S*|[^\s/:@]+)@/g, `${REDACTED}@`)
       .replaceAll(/(?<=\b(?:password|secret|clientSecret)=)"(?:[^"\\]|\\.)*"/gi, REDACTED)
   )

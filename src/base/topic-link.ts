@@ -32,19 +32,25 @@ export interface TopicLink {
 
 export interface PartitionLink {
   readonly index: number
-  /** The log end offset here at the last report. Once the topic is promoted: the offset at which this cluster's own records begin. */
+  /** The destination's log end offset at the last report. After promotion, the offset at which locally produced records begin. */
   readonly end: number
-  /** The first offset that was not copied. Only a failover's abort markers lie between it and `end`. -1 until a promotion has stored it. */
+  /**
+   * The first offset that was not copied, or -1 before promotion. Any offsets from here to `end` hold abort markers written by a
+   * failover.
+   */
   readonly copiedEnd: number
   /** The source's high watermark at the last report, or -1 if unknown. */
   readonly sourceEnd: number
   /** The number of offsets that the source deleted before they were copied. */
   readonly missed: number
-  /** The source compacted records that had waited longer than `delete.retention.ms`, so tombstones or markers may be missing here. */
+  /**
+   * True if tombstones or transaction markers may be missing, because the source compacted records while the link lagged by more than
+   * `delete.retention.ms`.
+   */
   readonly mayLackTombstones: boolean
   /** The reason why copying has stopped, or null if it has not. */
   readonly stopped: string | null
-  /** The source's leader epochs around the log end, ascending. Each is stored before its first batch is appended. */
+  /** The source's most recent leader epochs, ascending. An epoch is stored here before its first batch is appended. */
   readonly epochs: readonly SourceEpoch[]
   /** A copied batch that serves as a fingerprint of the source's log. */
   readonly anchor: BatchAnchor | null
@@ -61,7 +67,7 @@ export interface BatchAnchor {
   readonly recordCount: number
 }
 
-/** A sentinel offset for a write during promotion. It only queries the log end offset and does not seal the log. */
+/** A link write with this offset only queries the log end offset during promotion, and does not seal the log. */
 export const QUERY_LOG_END_OFFSET = -1
 
 export const SOURCE_EPOCHS_MAX = 64

@@ -8,7 +8,7 @@ export function tryParseJson(text: string): unknown {
   }
 }
 
-/** Keeps a byte order mark. */
+/** Decodes UTF-8 without stripping a byte order mark. Returns undefined if the bytes are malformed. */
 export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)

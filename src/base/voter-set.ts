@@ -1,5 +1,5 @@
-// The configuration of a Raft group: one set of voters, or a joint pair of sets while the voters change (thesis 4.3). Every quorum
-// question is answered here, so that no caller can forget the second set (law R7).
+// The configuration of a Raft group: one set of voters, or two sets during joint consensus (thesis 4.3). All quorum calculations are
+// in this file, so that no caller can forget the second set (law R7).
 
 import { assert } from './assert.ts'
 import type { NodeId } from './brand.ts'
@@ -65,7 +65,7 @@ export class VoterSet {
     return true
   }
 
-  /** How many voters pass the test in the set where the fewest do. `min.insync.replicas` is compared with this. */
+  /** Counts the voters that pass `test` in each set and returns the smaller count, which is what `min.insync.replicas` is compared with. */
   countInEachSet(test: (node: NodeId) => boolean): number {
     let least = Infinity
     for (const set of this.sets) least = Math.min(least, count(set, test))
@@ -80,7 +80,7 @@ export class VoterSet {
     return compare(first, second) <= 0 ? first : second
   }
 
-  /** The same sets in the same preferred order. */
+  /** Whether both configurations have the same voters in the same order. */
   equals(other: VoterSet): boolean {
     if (other === this) return true
     return isSameList(this.current, other.current) && isSameList(this.next ?? [], other.next ?? [])
@@ -113,7 +113,10 @@ function count(set: readonly NodeId[], test: (node: NodeId) => boolean): number 
   return passed
 }
 
-/** Sorts `values` in place. This runs for every acknowledgement, and on so few values an insertion sort beats `Array.sort`. */
+/**
+ * Returns the greatest value that a majority has reached. Sorts `values` in place by insertion sort, which is faster than
+ * `Array.sort` for so few values.
+ */
 function reachedByMajority<T>(values: T[], compare: (a: T, b: T) => number): T {
   for (let i = 1; i < values.length; i++) {
     const value = values[i]!

@@ -50,7 +50,7 @@ import type { Services } from './services.ts'
 
 type ApiTable = { readonly [Name in KnownApi]: ServedApi }
 
-/** Lower versions carry older batch formats. They are still advertised; see the handler. */
+/** Lower versions carry older batch formats and are rejected. They are still advertised, or old librdkafka versions do not compress. */
 const PRODUCE_VERSION_MIN = 3
 
 const { read, write, create, alter, describe, delete: remove } = AclOperation
@@ -63,7 +63,7 @@ const configs = (operation: AclOperation): PerResourcePermissions => ({
   cluster: [operation],
 })
 
-/** Write is needed on the dead-letter topic that a group's configs name. */
+/** Setting a group's dead-letter topic also needs the Write ACL on that topic. */
 const changedConfigs: PerResourcePermissions = { ...configs(alterConfigs), topic: [alterConfigs, write] }
 
 export function servedApis(services: Services): readonly ServedApi[] {

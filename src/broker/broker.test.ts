@@ -137,7 +137,6 @@ test('on timeout, the partitions that have committed are reported as successful'
       [ErrorCode.REQUEST_TIMED_OUT, -1],
     ],
   )
-  // No request waits for this commit any more.
   slow.commit()
   assert.equal((await produce(client, 'both', batchOf(['c']))).baseOffset, 1)
 })
@@ -174,7 +173,7 @@ test('a duplicate of an idempotent producer is answered with the original offset
     const later = batchOf(['c'], { producer: { producerId, producerEpoch, baseSequence } })
     assert.equal((await produce(client, 'once', later)).baseOffset, baseSequence)
   }
-  // The duplicate's offset is no longer cached.
+  // The broker no longer caches the offset of the original batch, so it cannot return that offset for this duplicate.
   const late = await produce(client, 'once', batch())
   assert.deepEqual([late.errorCode, late.baseOffset], [ErrorCode.DUPLICATE_SEQUENCE_NUMBER, -1])
 })

@@ -166,7 +166,7 @@ export class Broker {
     this.#internalListener = new ClientListener({
       ...shared,
       name: options.listeners[0]?.name ?? '',
-      // Connection limits do not apply to nodes.
+      // Separate counters and no limits, because the client connection limits do not apply to connections from nodes.
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => ({ connectionsMax: Infinity, connectionsPerHostMax: Infinity }),
     })
@@ -213,7 +213,7 @@ export class Broker {
     for (const listener of this.#listeners) listener.serve()
   }
 
-  /** Serves a connection on which a node (possibly this one) is the client. It sees the first listener's addresses. */
+  /** Serves a connection whose client is a node (possibly this one). Its responses advertise the first listener's addresses. */
   acceptNode(nodeId: number, connection: Connection): void {
     this.#internalListener.accept(connection, nodePrincipal(nodeId))
   }

@@ -117,7 +117,7 @@ export class ClusterView {
     const { replicas, membership } = partition
     if (membership?.reassignment === undefined) return this.#host.inSync(id, replicas)
     const leader = this.#host.leaderOf(id)?.nodeId
-    // Only the leader's node is sure to know of a change that the controller has not recorded yet.
+    // On the leader, read the voters from the log itself, because the metadata may not record the latest voter change yet.
     const led = leader === this.nodeId ? this.#host.get(id) : undefined
     const voters = led?.voters ?? [leader, ...nodeIdsOf(membership.voters)]
     return this.#host.inSync(

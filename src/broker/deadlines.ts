@@ -7,7 +7,7 @@ const STEP_MS = 20
 
 export interface PendingDeadline {
   readonly atMs: number
-  /** Undefined once it was called or cancelled. */
+  /** Undefined once the deadline has fired or been cancelled. */
   callback: (() => void) | undefined
 }
 

@@ -138,7 +138,7 @@ export function serveApi<Request, Response>(
 ): ServedApi {
   const needed = typeof needs === 'object' && 'request' in needs ? needs.request : undefined
   const findErrors = compileErrorCodeFinder(api.response.node)
-  // Reused for every response, because allocating a closure each time would cost more than the search for errors.
+  // The array and its callback are shared by all responses, because allocating them per response would cost more than finding the errors.
   const errors: number[] = []
   const note = (code: number): void => void errors.push(code)
   return {
@@ -265,14 +265,14 @@ export class Dispatcher {
   }
 
   /**
-   * Checks a request of size `bytes` before it has fully arrived, and throws ProtocolError if it would be rejected. `head` holds at
-   * least its first REQUEST_HEAD_BYTES.
+   * Checks a request of size `bytes` before it has fully arrived, and throws ProtocolError if it would be rejected. `head` must hold
+   * at least the request's API key and version.
    */
   admit(head: Uint8Array, bytes: number): void {
     this.#find(decodeApiKeyAndVersion(head), bytes)
   }
 
-  /** Like `admit`, but also decodes the part of the body that has arrived, which random bytes almost never pass. */
+  /** Like `admit`, but also decodes the part of the body that has arrived, so that garbage is almost always rejected early. */
   examine(beginning: Uint8Array, bytes: number): void {
     const reader = new Reader(beginning, bytes)
     try {

@@ -22,7 +22,7 @@ export function groupMetadata(controller: MetadataView, host: Pick<LogHost, 'lea
       const image = topic(name)
       if (image === undefined) return undefined
       const id = logIdOf(image, partition)
-      // During an election only a replica knows the epoch.
+      // No leader is known during an election, so fall back to the last epoch of the local replica, if there is one.
       return host.leaderOf(id)?.epoch ?? host.get(id)?.epochs.last
     },
     endOfEpoch: (name, partition, epoch) => {

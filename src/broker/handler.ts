@@ -13,7 +13,7 @@ export const CLOSE_CONNECTION: unique symbol = Symbol('close connection')
 
 export type HandlerOutcome<Response> = Response | typeof NO_REPLY | typeof CLOSE_CONNECTION
 
-/** Calls `complete` or `fail` exactly once, asynchronously, because the call may start the connection's next request. */
+/** Must call `complete` or `fail` exactly once, and never synchronously, because either may start the connection's next request. */
 type Completion<Response> = (
   complete: (outcome: HandlerOutcome<Response>) => void,
   fail: (error: unknown) => void,

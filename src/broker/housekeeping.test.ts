@@ -69,7 +69,6 @@ test('a changed interval takes effect at once', async () => {
   housekeeping.configsChanged()
   await time.advance(1_000)
   assert.equal(count(done, 'compact a'), 10)
-  // A running task is not started a second time.
   compactWith((pause) => pause().then(() => undefined))
   await time.advance(101)
   config['log.cleaner.backoff.ms'] = 500
@@ -99,7 +98,6 @@ test('logs are compacted one after the other, with pauses, and never twice at on
   assert.deepEqual([count(done, 'compact a'), count(done, 'compact b')], [1, 0])
   await time.advance(200)
   assert.deepEqual([count(done, 'compact a'), count(done, 'compact b')], [1, 1])
-  // The next run is scheduled only after this one ends.
   await time.advance(15_000)
   assert.equal(count(done, 'compact a'), 1)
   await time.advance(200)
@@ -190,7 +188,6 @@ test('slow or failing retention on one partition does not block the others', asy
   await time.advance(12_000)
   assert.deepEqual(done, ['stuck', 'failing', 'fine'])
   assert.match(String(log.lines[0]?.fields['error']), /no luck/)
-  // The partition whose retention is still running is skipped.
   await time.advance(10_000)
   assert.deepEqual(done, ['stuck', 'failing', 'fine', 'failing', 'fine'])
   housekeeping.close()

@@ -10,13 +10,19 @@ import type { LogHost } from '../replicated-log/replicated-log.ts'
 /** Kafka's `producer.id.expiration.check.interval.ms`. */
 const PRODUCER_CHECK_MS = 600_000
 const SNAPSHOT_CHECK_MS = 30_000
-/** Short because clients wait while the disk is full, but long enough for the previous attempt to take effect. */
+/**
+ * How often to try to free space on a full disk: soon, because clients are blocked, but late enough for the last attempt to take
+ * effect.
+ */
 const DISK_FULL_CHECK_MS = 10_000
 /** The lower bound for `log.cleaner.backoff.ms`. */
 const COMPACTION_CHECK_MS_MIN = 10
 /** Compaction pauses after each chunk that it reads, because it shares the event loop with requests and heartbeats. */
 const COMPACTION_PAUSE_MS = 5
-/** The longest wait for one partition. Moving its log start needs a majority, which may stall while followers have no disk space. */
+/**
+ * How long to wait for one partition before moving on. Advancing a log start offset needs a majority, so full follower disks can
+ * stall it.
+ */
 const DONE_WAIT_MS_MAX = 1_000
 /** Most partitions have nothing to do and finish at once, so yield to the event loop after this many. */
 const PARTITIONS_PER_TURN = 200
@@ -42,7 +48,7 @@ interface HousekeepingServices {
 interface PeriodicTask {
   readonly intervalMs: () => number
   readonly run: () => Promise<void>
-  /** Undefined while it runs. */
+  /** The timer for the next run; undefined while the task is running. */
   next: { readonly timer: Timer; readonly intervalMs: number } | undefined
 }
 
@@ -107,7 +113,7 @@ export class Housekeeping {
     this.#timers.clear()
   }
 
-  /** The next run is scheduled when the last has ended. */
+  /** Schedules the task's next run. Each run schedules its successor when it ends, so runs never overlap. */
   #schedule(chore: PeriodicTask): void {
     const intervalMs = chore.intervalMs()
     const timer = this.#services.env.timers.after(Math.min(intervalMs, TIMER_MS_MAX), () => {
@@ -132,7 +138,7 @@ export class Housekeeping {
   async #freeDiskSpace(): Promise<void> {
     const { storageFull, peerStorageFull } = this.#services.host
     if (storageFull) await this.#forEachPartition(this.#freeingSpace, (partition) => partition.freeDiskSpace())
-    // Only a partition's leader applies retention, and the full disk may be a follower's.
+    // Apply retention even if only a peer's disk is full, because a follower frees space only when its leader applies retention.
     if (storageFull || peerStorageFull) await this.#applyRetention()
   }
 

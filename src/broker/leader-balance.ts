@@ -99,7 +99,7 @@ export class LeaderBalance {
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
-    // Take the order from the metadata, because a reassignment may have reordered the replicas since the last Raft configuration change.
+    // Take the preferred replica from the metadata, because a reassignment can reorder replicas without changing the Raft configuration.
     const group = groupOf(metadata.image, log.id)
     if (group === undefined || group.reassignment !== undefined) return []
     const preferred = group.voters[0]?.nodeId

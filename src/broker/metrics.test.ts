@@ -86,7 +86,6 @@ test('metrics show refused connections, and clients paused by a memory limit', a
   log.autoCommit = false
   const large = batchOf(['x'.repeat(2000)])
   const answers = [1, 2].map(() => produce(client, 'orders', large))
-  // Long enough even if the requests arrive slowly.
   await sleep(250)
   log.autoCommit = true
   log.commit()

@@ -16,7 +16,7 @@ type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'auth
   readonly metrics?: Metrics | undefined
 }
 
-/** Call it before the partitions are opened. */
+/** Creates the schema registry service. Call this before the partitions are opened, so that it receives its topic's replicas. */
 export function openRegistry(parts: Parts): RegistryService {
   const { env, controller, partitions, authorizer, calls, metrics = new Metrics() } = parts
   const configs = () => controller.brokerConfigs()

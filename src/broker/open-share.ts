@@ -19,7 +19,7 @@ export interface OpenShareOptions
   readonly metrics?: Metrics | undefined
 }
 
-/** Call it before the partitions are opened. */
+/** Creates the share manager. Call this before the partitions are opened, so that its coordinator receives the state topic's replicas. */
 export function openShare(options: OpenShareOptions): ShareManager {
   const { env, longPolls, metrics, partitions } = options
   const share = new ShareManager({

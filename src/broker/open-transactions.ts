@@ -25,7 +25,7 @@ type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'prod
   readonly metrics?: Metrics | undefined
 }
 
-/** Call it before the partitions are opened. */
+/** Creates the transaction coordinator. Call this before the partitions are opened, so that it receives its topic's replicas. */
 export function openTransactions(parts: Parts): TransactionCoordinator {
   const { env, controller, partitions, calls, metrics = new Metrics() } = parts
   const configs = () => controller.brokerConfigs()
@@ -35,7 +35,7 @@ export function openTransactions(parts: Parts): TransactionCoordinator {
   return coordinator
 }
 
-/** True if the change completes a topic's restore. A backup may end inside transactions, which then become orphans. */
+/** True if the change completes a topic's restore, which may leave open transactions that no coordinator knows of. */
 export function endsRestore({ before, topicsChanged }: MetadataChange): boolean {
   return topicsChanged.some((topic) => isBeingRestored(before.topicsById.get(topic.id)) && !isBeingRestored(topic))
 }

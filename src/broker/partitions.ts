@@ -94,7 +94,7 @@ export class Partitions {
     this.#owners.set(topic, owner)
   }
 
-  /** A user's topic may have the name of an internal topic that was added later. */
+  /** The topic's coordinator, if any. Checks `isInternal`, because a user topic may predate an internal topic of the same name. */
   #ownerOf({ name, isInternal }: TopicImage): InternalTopicOwner | undefined {
     return isInternal ? this.#owners.get(name) : undefined
   }
@@ -210,7 +210,7 @@ export class Partitions {
 
   /** Closes and drops a deleted topic's replicas. This may span event loop turns, because lookups no longer find them. */
   async #dropEach({ image, partitions, busy }: LocalTopic): Promise<void> {
-    // Those still opening see `deleted` and drop their log themselves.
+    // Only open replicas are dropped here. A replica that is still opening drops its own log when it sees `deleted`.
     const open = partitions.filter((partition) => partition !== undefined)
     const moved = image.partitions.filter(
       ({ index, membership }) => membership !== undefined && partitions[index] === undefined,
@@ -221,7 +221,7 @@ export class Partitions {
       partition.close()
       this.#drop(image, partition.index)
     }
-    // Partitions that were reassigned may have left a tombstone here.
+    // Also drop reassigned partitions that have no open replica, because their removal may have left a tombstone on this node.
     for (const { index } of moved) if (!busy.has(index)) this.#drop(image, index)
   }
 
@@ -255,8 +255,8 @@ export class Partitions {
   }
 
   /**
-   * Opens or removes the replica as the metadata asks; returns the promise of an open. A stored replica that the metadata does not list
-   * is opened too: the metadata may have lost the move that made it a voter.
+   * Opens or removes the local replica to match the metadata, and returns the promise of an open. A replica on disk is opened even if
+   * the metadata does not list it, because the metadata may have lost the reassignment that made it a voter.
    */
   #reconcile(topic: LocalTopic, index: number): Promise<void> | undefined {
     if (this.#closed || topic.deleted || topic.busy.has(index)) return undefined
@@ -269,7 +269,10 @@ export class Partitions {
     return isWanted ? this.#open(topic, index) : undefined
   }
 
-  /** Proof that the open replica may be deleted (law R7): the epoch of a recorded configuration that excludes it, or undefined. */
+  /**
+   * Returns the epoch of the recorded configuration that excludes this replica, if that proves it safe to delete (law R7); else
+   * undefined.
+   */
   #removalEpoch({ image, partitions }: LocalTopic, index: number): LeaderEpoch | undefined {
     const epoch = image.partitions[index]?.membership?.epoch
     const log = partitions[index]?.log
@@ -280,7 +283,8 @@ export class Partitions {
   async #remove(topic: LocalTopic, index: number): Promise<void> {
     topic.busy.add(index)
     try {
-      // A tombstone needs this feature level, which the data directory adopts shortly after the metadata.
+      // Removal writes a tombstone, which needs this feature level. The data directory reaches it shortly after the metadata, so
+      // retry later.
       if (this.#host.formatLevel < Level.MEMBERSHIP) return this.#reconcileLater(topic, index)
       await this.#logChanges.run(() => this.#removeIfProven(topic, index))
     } catch (error) {
@@ -364,7 +368,7 @@ export class Partitions {
     this.#env.log.error(message, { topic: name, partition, error: stackOfError(error) })
   }
 
-  /** Law R7: the spec names only the initial voters. Empty replicas that started from the current voters could elect each other. */
+  /** Builds the log's spec from the initial voters, not the current ones, with which new empty replicas could elect each other (law R7). */
   #specOf({ image, config }: LocalTopic, index: number): LogSpec {
     const { initial, epoch } = membershipOf(image.partitions[index]!)
     return {
@@ -377,7 +381,7 @@ export class Partitions {
     }
   }
 
-  /** A replica of this node id in another directory is not this node's (law R6). */
+  /** Whether the metadata assigns a replica to this node. Both the node id and the directory id must match (law R6). */
   #isListed({ partitions }: TopicImage, index: number): boolean {
     const self = { nodeId: this.#nodeId, directoryId: this.#host.directoryId }
     return hasVoter(replicaHoldersOf(membershipOf(partitions[index]!)), self)
@@ -391,7 +395,8 @@ function openOf({ partitions }: LocalTopic): Partition[] {
 function logConfigOf(config: TopicConfigs): LogSpec['config'] {
   return {
     segmentBytes: config['segment.bytes'],
-    // Records must be in a sealed segment by their compaction deadline (Kafka's LogConfig.maxSegmentMs).
+    // Roll a compacted topic's segments within `max.compaction.lag.ms`, because only sealed ones are compacted (Kafka's
+    // LogConfig.maxSegmentMs).
     segmentMs: config['cleanup.policy'].includes('compact')
       ? Math.min(config['segment.ms'], config['max.compaction.lag.ms'])
       : config['segment.ms'],

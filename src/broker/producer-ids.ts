@@ -26,7 +26,7 @@ export class ProducerIds {
 
   async next(): Promise<ProducerIdResult> {
     if (isProducerIdBlockStale(this.#end, this.#controller.image.nextProducerId)) this.#next = this.#end
-    // Other requests may use up a new block before this one resumes.
+    // Loop, because concurrent requests may use up the new block of ids before this request resumes.
     while (this.#next === this.#end) {
       this.#allocating ??= this.#allocate()
       const error = await this.#allocating
@@ -44,7 +44,7 @@ export class ProducerIds {
 
   async #allocate(): Promise<ErrorCode> {
     try {
-      // Producers of a lost cluster may still be running, with the ids that it assigned.
+      // Start above a minimum derived from the cluster id, because producers of a previous, lost cluster may still be using its ids.
       const usedBelow = producerIdFloor(this.#controller.image.clusterId)
       const { errorCode, first, count } = await this.#controller.allocateProducerIds({ usedBelow })
       // Whatever the cause, return this code, as Kafka does, because clients retry it. On COORDINATOR_NOT_AVAILABLE a Java producer

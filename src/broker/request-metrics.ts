@@ -12,7 +12,10 @@ import { errorName } from '../protocol/error-codes.ts'
 /** The stages of a produce request, which end when it starts, is appended, is committed and has its response written. */
 type Stages = { readonly [Stage in 'queue' | 'append' | 'commit' | 'respond']: Histogram }
 
-/** The sampling interval. Reading the clock at every stage of every request would cost more than all other metrics together. */
+/**
+ * Stages are timed for at most one request per this interval, because timing all of them would cost more than all other metrics
+ * together.
+ */
 const STAGES_EVERY_MS = 1
 
 export class RequestMetrics {

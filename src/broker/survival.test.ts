@@ -188,7 +188,7 @@ async function survive(seed: number): Promise<string> {
     simulation.after(1 + chance.below(50), boot)
     simulation.after(60 + chance.below(600), arm)
   }
-  /** Schedules the next fault for the middle of a disk operation, where most is at risk. */
+  /** Schedules the next fault in the middle of a disk operation, where data loss is most likely. */
   const arm = (): void => {
     if (producer.done || faults >= 6) return
     let steps = chance.below(8)

@@ -1,5 +1,5 @@
-// Monitors a node whose journal was damaged (law R5). Logs its suspect replicas, and clears the store's suspect flag once all earlier
-// replicas exist again, so that replicas created from then on count as new.
+// Monitors a node whose journal was damaged (law R5), and logs its suspect replicas: those that may have lost acknowledged data. Once
+// all of the node's earlier replicas exist again, it clears the store's suspect flag, so that new replicas are trusted.
 
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -37,7 +37,7 @@ export class SuspectReplicaMonitor {
   #lost: ReadonlySet<LogId> = new Set()
   #checks = 0
   #timer: Timer | undefined
-  /** The count that was last logged. Storage itself logs at startup that all replicas are suspect. */
+  /** The number of suspect replicas that was last logged. Starts at Infinity if the store has already logged that all are suspect. */
   #loggedCount: number
   #sinceLoggedMs = 0
   /** The end offset of the metadata log when it was first seen to have recovered. */
@@ -62,7 +62,7 @@ export class SuspectReplicaMonitor {
     this.#timer?.cancel()
   }
 
-  /** Counts the suspect replicas, and those that cannot recover. Undefined if there are no suspects. */
+  /** Counts the replicas that may have lost acknowledged data, and how many of them cannot recover. Undefined if there are none. */
   view(): { readonly replicas: number; readonly stuck: number } | undefined {
     const suspects = suspectsIn(this.#options.store)
     if (suspects.length === 0) return undefined
@@ -104,15 +104,15 @@ export class SuspectReplicaMonitor {
   }
 
   /**
-   * True once every replica that this node may have had exists again. All of them were created by committed metadata records, which a
-   * recovered replica of the metadata log contains.
+   * True once every replica that this node may have had before the damage exists again. A recovered metadata log lists them all,
+   * because replicas are created only by committed metadata records.
    */
   #allReplicasExist(): boolean {
     const { store, controller, log, broker, nodeId } = this.#options
     const stored = store.get(METADATA_LOG_ID)
     if (stored === undefined || stored.durableHardState.term === 0) return false
     if (stored.durableHardState.suspect || stored.hardState.suspect) return false
-    // The records that repaired the log lie below its end offset, but may not be known here to be committed yet.
+    // Remember where the recovered metadata log ended. The topic list is complete only once that offset is committed and applied here.
     this.#healedTo = Math.min(this.#healedTo, stored.end.offset)
     const self = { nodeId, directoryId: store.directoryId }
     const { topics, offset } = controller.image
@@ -120,7 +120,7 @@ export class SuspectReplicaMonitor {
     for (const topic of topics.values()) {
       for (const partition of topic.partitions) {
         const { index } = partition
-        // Any published reassignment step, even a withdrawn one, may have made this node a voter.
+        // Include replicas named by any published reassignment step, even a withdrawn one, because it may have made this node a voter.
         const here = hasVoter(replicaHoldersOf(membershipOf(partition)), self)
         if (
           here &&

@@ -1,5 +1,6 @@
-// Every change of voters is an election, so a moving partition has no leader for a few milliseconds. While thousands move, some always
-// have none. Status and metrics must not report these as offline, and must not hide an election that fails.
+// Recognizes partitions that are briefly leaderless because a reassignment changed their voters, which always causes an election.
+// Status and metrics do not report them as offline unless the election fails. Otherwise a large reassignment would always show some
+// as offline.
 
 import type { NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'

@@ -54,7 +54,7 @@ class World {
   readonly #nodes: readonly Node[]
   /** Collects the errors that nodes log. */
   readonly #log = new FakeLogger('error')
-  /** Objects known to match the log. A data loss may invalidate that. */
+  /** Objects already verified to match the log. Accepting a data loss can make them differ again. */
   readonly #same = new Set<string>()
   #isCutOff = false
   #isDeleted = false
@@ -85,7 +85,7 @@ class World {
       },
       oldest: (wanted) => oldestOf(lists, stateOf(LOG)!.manifest, wanted),
     }
-    // The clock is the log end offset, so that retention works by offsets.
+    // Use the log end offset as the wall clock, so that time-based retention depends on offsets.
     const clock = { nowMs: () => this.#group.end, monotonicMs: () => this.#time.clock.nowMs() }
     const metadata: TierMetadata = {
       get tiers() {
@@ -177,8 +177,6 @@ class World {
     assert.equal(this.#time.timerCount, 0, 'timers are left')
   }
 
-  // Random events.
-
   async #step(): Promise<void> {
     if (!this.#isCalm && this.#random.chance(0.15)) this.#disturb()
     if (this.#isCalm || this.#random.chance(0.5)) return
@@ -210,7 +208,6 @@ class World {
       }
     } else if (choice < 55) node.hear()
     else if (choice < 63) {
-      // At least two of the three replicas receive everything.
       const unheard = !this.#isCutOff && random.chance(0.4)
       this.#isCutOff ||= unheard && node.replica !== group.leader
       group.elect(node.replica, { unheard })
@@ -264,8 +261,6 @@ class World {
     assert.ok(left >= bytes || ms >= 0, `${left} bytes are left of ${bytes}`)
     this.#group.moveLogStart(start)
   }
-
-  // Invariants.
 
   #check(): void {
     assert.deepEqual(this.#log.texts, [])

@@ -1,9 +1,9 @@
 // Connects the Raft groups that this node leads with the controller (decision 0047). It passes each leader the reassignment step from
 // the metadata, and reports the configurations that the leaders commit.
 //
-// Two barriers keep a withdrawn step from being carried out later. A leader takes its first step only from metadata that is at least
-// as new as its election, and it reports only after confirming its leadership. So once a report has confirmed a step, no leader
-// begins an earlier one, and the replicas that only an earlier step named may be deleted.
+// Two rules keep a withdrawn step from running later: a new leader catches up on metadata before its first step, and a leader
+// confirms its leadership before reporting. So once a step is reported, no leader starts an earlier one, and replicas named only by
+// earlier steps may be deleted.
 
 import type { LeaderEpoch, LogId } from '../base/brand.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
@@ -35,7 +35,7 @@ export class VoterChangeDriver {
   readonly #retries = new Set<LogId>()
   /** Leaders with a pending reassignment step. */
   readonly #moving = new Set<RaftGroup>()
-  /** The epoch in which a leader has passed the metadata barrier. */
+  /** For each group, the leader epoch in which this node last caught up on metadata. */
   readonly #caughtUpIn = new WeakMap<RaftGroup, LeaderEpoch>()
   readonly #reports = new Map<LogId, ConfigurationReport>()
   #isReconciling = false
@@ -98,7 +98,7 @@ export class VoterChangeDriver {
     const recorded = groupOf(this.#options.controller.image, group.id)
     if (recorded === undefined) return false
     if (this.#moving.has(group) || recorded.reassignment?.step !== undefined) return true
-    // A difference without a step means that the metadata lost a finished move, and must adopt the group's configuration.
+    // Voters that differ although no step is pending mean that the metadata lost a completed reassignment, so the leader must report them.
     return !areSameVoters(recorded.voters, group.voters)
   }
 

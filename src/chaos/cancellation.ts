@@ -1,4 +1,4 @@
-// Cancellation of a run by the user. Everything that the run waits for then rejects with `RunCancelled`, so it proceeds to cleanup.
+// Lets the user cancel a chaos run. Cancelling rejects every pending wait with `RunCancelled`, so the run proceeds to cleanup.
 
 import { sleepFor } from '../env/retry.ts'
 import { realTime } from './processes/process.ts'

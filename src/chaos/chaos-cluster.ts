@@ -1,4 +1,4 @@
-// The interface of the cluster under test, whether or not the run started it.
+// The interface of the cluster under test, which is either started by the chaos run or already exists.
 
 import { hostPort } from '../base/hosts.ts'
 import type { NetAddress } from '../env/network.ts'
@@ -15,7 +15,7 @@ export interface ChaosCluster {
   readonly hasSmallDisks: boolean
   /** The nodes that are expected to respond now. */
   readonly running: readonly number[]
-  /** Injects a fault and returns the approximate time at which it took effect. Throws if it cannot be injected. */
+  /** Injects a fault and returns the approximate time at which the fault took effect. Throws if the injection fails. */
   break(node: number, how: NodeFaultName): Promise<number>
   /** Repairs a fault and resolves when the node responds. Throws if it does not respond within a minute. */
   mend(node: number, how: RepairName): Promise<void>

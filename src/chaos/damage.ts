@@ -1,4 +1,4 @@
-// Corrupts a node's files as a failing disk would. It targets segments if there are any, and otherwise the journal of a stopped node.
+// Corrupts a node's files as a failing disk would: its segments if there are any, or else its journal if the node is stopped.
 
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs'
 import path from 'node:path'

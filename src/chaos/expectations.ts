@@ -1,5 +1,4 @@
-// The expected outcomes of phases. An unmet expectation fails the run, so each must hold even on a busy machine. Speed is only
-// reported, not checked.
+// The expected outcomes of a scenario's phases. An unmet expectation fails the run, so expectations must hold even on a busy machine.
 
 import type { PhaseFigures } from './phases.ts'
 import { count, formatSpan } from './report/words.ts'

@@ -15,7 +15,7 @@ const COMMAND_MS_MAX = 120_000
 export class ExternalCluster implements ChaosCluster {
   readonly kafka: ReadonlyMap<number, NetAddress>
   readonly http: ReadonlyMap<number, NetAddress> = new Map()
-  /** False because the fault command may be unable to fill disks, so `mixed` does not try to. */
+  /** Always false, because the user's fault command may not support filling disks. */
   readonly hasSmallDisks = false
   readonly #faultCommand: string | undefined
   readonly #down = new Set<number>()

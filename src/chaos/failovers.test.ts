@@ -31,7 +31,6 @@ const log = [
   seen(0, 1, 0, 1, 1),
   seen(0, 1, 1, 1, 1),
   seen(0, 2, 2, 2, 1),
-  // Other nodes briefly still report the killed node as leader.
   seen(1_010, 2, 0, 1, 1),
   seen(1_100, 2, 0, 2, 2),
   seen(1_250, 3, 1, 3, 2),

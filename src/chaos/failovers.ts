@@ -5,7 +5,7 @@ import type { LeaderObservation } from './clients/monitor.ts'
 import type { InjectedFault } from './journal.ts'
 import type { Failover, FailoverKind } from './report-data.ts'
 
-/** `deliveries` must be sorted by `sentMs`. */
+/** Computes the failover times of each fault. `deliveries` must be sorted by `sentMs`. */
 export function failoversOf(
   breaks: readonly InjectedFault[],
   log: readonly LeaderObservation[],
@@ -22,7 +22,7 @@ export function failoversOf(
   })
 }
 
-/** The time until every partition that lost its leader had a new one. Undefined if none lost it or the node returned first. */
+/** The time until every partition led by the failed node had a new leader. Undefined if the node led none or came back first. */
 function newLeaderMs(
   { orphans, node, fromMs, toMs }: InjectedFault,
   log: readonly LeaderObservation[],
@@ -42,7 +42,7 @@ function newLeaderMs(
   )
 }
 
-/** The time until every partition that lost its leader had acknowledged a record sent after the fault. */
+/** The time until every partition led by the failed node had acknowledged a record sent after the fault. */
 function nextAcknowledgementMs(
   { orphans, fromMs, toMs = Infinity }: InjectedFault,
   deliveries: readonly Delivery[],

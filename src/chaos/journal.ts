@@ -10,7 +10,7 @@ export interface InjectedFault {
   readonly node: number
   fromMs: number
   toMs: number | undefined
-  /** The partitions that the node led at the fault, if a majority stayed up. Other nodes must take them over soon. */
+  /** The partitions that the node led when the fault began, which need a new leader. Empty if no majority stayed up. */
   readonly orphans: readonly number[]
   /** For a restarted node, the time from its restart until it responded. */
   recoveryMs: number | undefined

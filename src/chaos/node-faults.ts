@@ -10,7 +10,7 @@ interface Kind {
   readonly mend: RepairName | null
   /** How the report labels the node's downtime, or null if the node keeps running. */
   readonly down: DownSpan['how'] | null
-  /** True if the node stays alive without learning that it has lost leadership. */
+  /** True if the node keeps running but is not notified that it has lost leadership. */
   readonly deposed?: boolean
 }
 

@@ -146,8 +146,8 @@ function commandLine(program: string, name: string | undefined, given: ChaosArgu
 }
 
 /**
- * Returns the first port of a range that appears to be free. The search starts at a range derived from the pid, because two runs that
- * start at the same time would otherwise pick the same one.
+ * Returns the first port of a range that appears to be free. The search starts at a range derived from the pid, so that concurrent
+ * runs do not pick the same range.
  */
 async function portBase(given: string | undefined): Promise<number> {
   if (given !== undefined) {

@@ -1,4 +1,4 @@
-// Computes the figures of each phase. A record belongs to the phase in which it was sent, whenever it completed.
+// Computes the statistics of each phase. A record counts towards the phase in which it was sent, even if it completed later.
 
 import { partitionPoint } from '../base/binary-search.ts'
 import type { Delivery } from './clients/driver.ts'
@@ -70,7 +70,7 @@ function figuresOf(span: PhaseSpan, sent: readonly Delivery[], deliveries: reado
   }
 }
 
-/** The longest time within the span without an acknowledgement while a record waited for one. */
+/** The longest stretch within the span during which records were pending but none was acknowledged. */
 export function unavailableMs(
   { fromMs, toMs }: Pick<PhaseSpan, 'fromMs' | 'toMs'>,
   deliveries: readonly Delivery[],

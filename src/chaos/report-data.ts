@@ -1,6 +1,6 @@
-// The schema of `report.json`, the result of a `chronik chaos` run. The terminal output, the text report and `report.html` are
-// rendered from it alone. It must survive JSON, so it holds no Infinity, undefined or class instances. Fields named `…Ms` are
-// durations or times since the start of the run, except `startedMs`, which is Unix time.
+// The schema of `report.json`, the result of a `chronik chaos` run. The text report and `report.html` are rendered from this data
+// alone. The data must be JSON-serializable, so it holds no Infinity, undefined or class instances. Fields named `…Ms` are durations
+// or times since the start of the run, except `startedMs`, which is Unix time.
 
 import type { AnomalyName, AnomalyRecord } from './history/anomaly.ts'
 
@@ -41,7 +41,7 @@ export interface ChaosReport {
   readonly faults: readonly Fault[]
   readonly failovers: readonly Failover[]
   readonly anomalies: readonly ReportedAnomaly[]
-  /** The final reads. The checks use the first, and the others are compared with it. */
+  /** The final reads of the log, one per client. The first is checked for anomalies, and the others are compared with the first. */
   readonly readBack: readonly ReadBack[]
   readonly timeline: Timeline
   /** How many partitions each node led over time. The spans of one node do not overlap. */

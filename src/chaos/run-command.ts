@@ -44,7 +44,7 @@ export async function runChaosCommand(asked: ParsedChaosOptions, given: ChaosArg
   const width = Math.min(stdout.columns ?? COLUMNS, COLUMNS)
   stdout.write(given.json === true ? `${JSON.stringify(report)}\n` : renderText(report, { colour, width }))
   if (given.report !== undefined) say(`report: ${writeReport(given.report, report)}`)
-  // An interrupted run in which nothing went wrong needs no evidence.
+  // Keep the logs of any run that did not pass, unless it was only interrupted.
   const isToExplain = outcome === 'failed' || (!ok && report.end.how !== 'interrupted')
   if (given.keep === true || isToExplain) {
     keepEvidence(directory, run.evidence)
@@ -70,7 +70,7 @@ export function workDirectory(temporary: string): string {
 export async function prepareReports(directory: string): Promise<void> {
   const { disk } = nodeEnv({ log: { level: 'silent' } })
   try {
-    // Node's recursive mkdir loops forever where directories cannot be created, as in /proc.
+    // Avoid Node's recursive mkdir, which loops forever where directories cannot be created, as in /proc.
     await disk.makeDirectory(path.resolve(directory))
     accessSync(directory, constants.W_OK)
   } catch (error) {

@@ -39,13 +39,13 @@ export class RunResources {
     this.#stopping = stopping
   }
 
-  /** The maximum size of the first cluster, or undefined if the cluster was not found. */
+  /** The largest number of nodes that the run's first cluster can reach, or undefined if that cluster was not found. */
   get nodesMax(): number | undefined {
     const { scenario, nodes } = this.#options
     return scenario.founders === undefined ? this.#subjects[0]?.ids.length : nodes + EXTRA_NODES
   }
 
-  /** The bootstrap addresses for a client that lasts the whole run and may outlive the current nodes. */
+  /** The bootstrap addresses for a long-lived client. If the scenario scales the cluster, they include future nodes. */
   bootstrapOf(subject: ChaosCluster): string {
     const { scenario, nodes } = this.#options
     const isScaled = subject instanceof LocalChaosCluster && scenario.founders !== undefined

@@ -55,8 +55,8 @@ export class ChaosRun {
   }
 
   /**
-   * Runs the scenario. Cluster failures become findings and are never thrown. Throws `Failure` if the run is impossible on this
-   * machine. All child processes have exited when it returns.
+   * Runs the scenario. Cluster failures are returned as findings, not thrown. Throws `Failure` if the scenario cannot run on this
+   * machine. All child processes have exited when this method returns.
    */
   async run(): Promise<Findings> {
     const machine = machineNow()
@@ -124,7 +124,7 @@ export class ChaosRun {
     }
   }
 
-  /** Stops the tailing consumers. Returns a `not-recovered` end if one had failed, otherwise undefined. */
+  /** Stops the tailing consumers. Returns a `not-recovered` result if any had failed, otherwise undefined. */
   async #endTail(): Promise<ChaosEnd | undefined> {
     try {
       await this.#tail?.close()
@@ -185,7 +185,7 @@ export class ChaosRun {
     return this.#disaster
   }
 
-  /** Runs the rounds. However they end, it then waits for the outcomes of in-flight records if the cluster still works. */
+  /** Runs the scenario's rounds, then stops the load and waits for in-flight records, even if a round failed. */
   async #breakThings(parts: ScenarioStageParts): Promise<ChaosEnd> {
     const stage = new ScenarioStage(parts)
     const { scenario, repeat } = this.#options

@@ -10,7 +10,7 @@ export interface Scenario {
   readonly name: string
   /** A one-sentence description. */
   readonly what: string
-  /** Runs one round. `--repeat` runs several on the same cluster. Remaining faults are repaired after it returns. */
+  /** Runs one round; `--repeat` runs several on the same cluster. Any faults still active after a round are repaired. */
   readonly run: (stage: ScenarioStage, roundMs: number) => Promise<void>
   /** True if the scenario sends records itself in each phase (`stage.send`). Otherwise the load is continuous. */
   readonly stepwise?: boolean

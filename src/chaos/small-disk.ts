@@ -7,9 +7,9 @@ import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
 import { run } from './processes/process.ts'
 
-/** Space in addition to the records. A node needs 100 MB for its journal and reserves a quarter of a file system this small. */
+/** Space for everything but records. A node needs 100 MB for its journal, and keeps a quarter of so small a file system free. */
 const SPARE_MB = 256
-/** The most that a run writes to each node, because a tmpfs uses the machine's memory. */
+/** The maximum record data per node, kept low because a tmpfs uses the machine's memory. */
 const RECORDS_MB_MAX = 256
 const RECORD_BYTES_MIN = 200
 const PIECE_BYTES = 1024 * 1024
@@ -87,7 +87,7 @@ export function recordBytesThatFit(wanted: number, count: number): number {
   return Math.max(RECORD_BYTES_MIN, Math.min(wanted, Math.floor((RECORDS_MB_MAX * 1e6) / count)))
 }
 
-/** A lazy unmount, so that open files do not block it. */
+/** The arguments for `umount`. The unmount is lazy, so that open files do not block it. */
 function unmounting(directory: string): string[] {
   return ['--lazy', directory]
 }

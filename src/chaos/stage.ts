@@ -22,7 +22,7 @@ import type { ChaosCluster } from './chaos-cluster.ts'
 export class NotRecovered extends Error {}
 
 export interface ScenarioStageParts {
-  /** A disaster replaces this field and the next three. */
+  /** The cluster under test. A restore into a new cluster replaces this field, `monitor`, `driver` and `load`. */
   subject: ChaosCluster
   monitor: MetadataMonitor
   driver: LoadDriver
@@ -55,7 +55,7 @@ const mended: Readonly<Record<RepairName, string>> = {
 }
 
 const RECOVERY_MS_MAX = 60_000
-/** How long after a fault its `during` metrics are scraped. */
+/** The delay between injecting a fault and scraping the metrics that the report labels `during`. */
 const DURING_MS = 700
 
 export class ScenarioStage {
@@ -157,7 +157,7 @@ export class ScenarioStage {
     this.#parts.stopping.check()
     // Stop timing earlier recoveries, because the new fault would distort them.
     for (const one of journal.breaks) if (one.toMs !== undefined) one.isOver = true
-    // Metrics of a replacement cluster cannot be compared with those of a destroyed one.
+    // Skip the metrics when destroying the cluster, because the replacement cluster's metrics would not be comparable.
     const isCompared = how !== 'destroy'
     const before = await this.#samples(isCompared && nodes.length === 1)
     const struck = nodes.map((node) => this.#faultEntry(how, node, nodes))
@@ -213,7 +213,7 @@ export class ScenarioStage {
     await Promise.all(open.map((one) => this.#mendOne(one)))
   }
 
-  /** Restarts a node without waiting, so that it can be killed during startup. If it exits by itself, `waitForFullIsr` reports that. */
+  /** Restarts a node without waiting, so that a scenario can kill it during startup. `waitForFullIsr` reports a failed start. */
   restartInBackground(node: number): void {
     // Do not time this recovery, because the node may be killed again before it completes.
     for (const one of this.#parts.journal.open) if (one.node === node) one.isOver = true

@@ -1,6 +1,5 @@
-// A client with stale leader metadata. It connects to a node before the node is paused or isolated, and then produces to and fetches
-// from it. The responses go into the history: a deposed leader must neither acknowledge writes that will be lost nor serve
-// uncommitted records.
+// A client with stale leader metadata. It connects before a leader is paused or isolated, and keeps producing to and fetching from
+// that node. The responses are recorded, so the checks catch a deposed leader that acknowledges writes or serves uncommitted records.
 
 import type { ClientEnv } from '../client/client-env.ts'
 import { RequestError } from '../client/client-error.ts'
@@ -10,7 +9,7 @@ import type { Recorder } from './history/recorder.ts'
 
 const BROKER_MS_MAX = 5_000
 
-/** Connects and returns a function that sends the requests. That function resolves when all have a response or the connection is lost. */
+/** Connects to the node and returns a function that sends one produce and one fetch per partition and awaits the responses. */
 export async function connectStaleClient(
   env: ClientEnv,
   recorder: Recorder,

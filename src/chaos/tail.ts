@@ -1,5 +1,5 @@
-// A consumer that tails the topic, so that the history includes what was served during faults. A record that was served but is
-// missing at the end was never committed.
+// A consumer that tails the topic and records what it reads during faults. The checks can then find records that were served to
+// consumers but are missing from the final log.
 
 import { Cluster } from '../client/cluster.ts'
 import type { ClientEnv } from '../client/client-env.ts'
@@ -41,7 +41,7 @@ export class TailingConsumer {
     }
   }
 
-  /** Stops reading. Throws if the read loop had failed, which no repairable fault should cause. */
+  /** Stops reading. Throws if the read loop has failed, because a consumer should survive every recoverable fault. */
   async close(): Promise<void> {
     this.#closed = true
     this.#consumer.wakeUp()

@@ -10,7 +10,7 @@ import type { LeaderSpan, Timeline } from './report-data.ts'
 const SLICES_MAX = 600
 const SLICE_MS = [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000] as const
 
-/** The deliveries' times and `startedMs` are Unix times in milliseconds. */
+/** Buckets the deliveries into time slices by completion time. `startedMs` is Unix time, like the deliveries' times. */
 export function timelineOf(deliveries: readonly Delivery[], startedMs: number, durationMs: number): Timeline {
   const everyMs = SLICE_MS.find((ms) => durationMs / ms <= SLICES_MAX) ?? 60_000
   const count = Math.max(1, Math.ceil(durationMs / everyMs))

@@ -5,7 +5,10 @@ import type { History } from './history/history.ts'
 import type { PartitionContents } from './clients/whole-log.ts'
 import type { Totals } from './report-data.ts'
 
-/** `whole` is undefined if the log could not be read, so losses are unknown. `forgone` holds the permitted losses (see `Owed`). */
+/**
+ * Counts records by outcome. `whole` is the final log, or undefined if it could not be read. `forgone` holds the values that a
+ * disaster was allowed to lose.
+ */
 export function totalsOf(
   history: History,
   whole: readonly PartitionContents[] | undefined,

@@ -14,7 +14,7 @@ export interface CliContext {
   /** Writes or replaces a file that only its owner can read, relative to the working directory. Throws DiskError. */
   readonly writeSecret: (path: string, text: string) => Promise<void>
   readonly input: AsyncIterable<Uint8Array>
-  /** The same input as a re-readable file. Undefined if the input is not a file. */
+  /** The input as a file that can be read more than once. Undefined if standard input is not a file. */
   readonly inputFile: InputFile | undefined
   /** Ends the input early. */
   readonly stopInput: () => void

@@ -17,7 +17,7 @@ class Alias extends Option {
   }
 }
 
-/** Another spelling of the option whose value is stored as `attribute`. That option's help should mention it. */
+/** Creates a hidden alias for the option stored as `attribute`. Mention the alias in the main option's help text. */
 export const optionAlias = (flags: string, attribute: string): Option => new Alias(flags, attribute)
 
 export const bootstrapServerAlias = (): Option => optionAlias('--bootstrap-server <host:port>', 'bootstrap')

@@ -92,7 +92,7 @@ class StreamOutput implements Output {
     if (this.#closed) return Promise.resolve()
     return new Promise((resolve) => {
       this.#stream.write(text, (error) => {
-        // The `error` event comes later, and a consumer must not commit or accept these records meanwhile.
+        // Mark the output closed now, because the `error` event comes too late to stop a consumer from committing unwritten records.
         if (error !== null && error !== undefined) this.#closed = true
         resolve()
       })

@@ -106,7 +106,7 @@ test('table columns are aligned, with numbers on the right', () => {
     ['long name', 20],
   ]
   assert.equal(textTable(['name', 'count'], rows), 'name       count\na              1\nlong name     20\n')
-  // Clients choose names, so a name must not be able to fake a line in the terminal or make text invisible.
+  // Control characters in client-chosen names must be escaped, so that they cannot forge or hide terminal output.
   assert.equal(textTable(['a'], [['b\n\u001b[2K\u009b2K\u202e']]).split('\n')[1], ODD_AS_TEXT)
   assert.deepEqual(
     [1, 2].map((n) => plural(n, 'record')),

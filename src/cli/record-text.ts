@@ -18,7 +18,7 @@ export interface RecordDefaults {
   readonly topic: string
   readonly partition: number | undefined
   readonly headers: readonly RecordHeader[]
-  /** The parts that a schema will encode. Until then they are JSON text. */
+  /** The record parts (key, value) that are kept as JSON text, to be encoded with a schema later. */
   readonly encoder?: { readonly parts: readonly RecordPart[] }
   readonly formats?: KeyValueFormats
 }
@@ -169,7 +169,10 @@ function timestampFrom(value: unknown, wrong: (what: string) => Failure): number
   throw wrong(`the timestamp ${found.message}`)
 }
 
-/** Returns the JSON for a schema to encode. Null is a tombstone, unless `consume --decode` marked it as decoded with a schema. */
+/**
+ * Returns the key or value as JSON text to encode with a schema. A JSON null becomes a tombstone, unless the record has a `keySchema`
+ * or `valueSchema` field for it.
+ */
 function jsonFrom(
   fields: ReadonlyMap<string, unknown>,
   name: RecordPart,
@@ -274,7 +277,7 @@ export function jsonFromRecord(record: PrintedRecord): string {
 
 const membersOf = (object: object): string => JSON.stringify(object).slice(1, -1)
 
-/** The decoded JSON is inserted as text, which keeps its numbers exact. */
+/** Formats the JSON members for a key or value. Decoded JSON is spliced in as text, so that large numbers are not rounded. */
 function decodedMembers(record: PrintedRecord, name: RecordPart): string {
   const primitive = record.primitives?.[name]
   if (primitive?.json !== undefined) {

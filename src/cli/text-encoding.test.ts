@@ -29,7 +29,6 @@ export function cutAt(bytes: Uint8Array, places: readonly number[]): Uint8Array[
 }
 
 test('text decodes the same from every supported encoding', () => {
-  // JSON and CSV begin with an ASCII character.
   const rest = fc.oneof(fc.string({ unit: 'grapheme' }), fc.constantFrom('\uFFFD', '\uFEFF', '😀😀'))
   const text = rest.map((some) => `{${some.replaceAll('\0', '')}`)
   fc.assert(

@@ -113,7 +113,6 @@ function decoderOf(label: string): Decoder | undefined {
   try {
     decoder = new TextDecoder(label)
   } catch {
-    // The RangeError carries no further information.
     throw usageError(
       `--encoding: unknown encoding ${label}; supported are utf-8, utf-16le, windows-1252, iso-8859-2, shift_jis and others`,
     )

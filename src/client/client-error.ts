@@ -1,4 +1,4 @@
-// The client's errors. The key fact about a failed request is whether it may still have taken effect, and each error says so.
+// The client's error types. Each indicates whether the failed request may still have taken effect.
 
 import { errorMessage, errorName, isRetriable, type ErrorName } from '../protocol/error-codes.ts'
 

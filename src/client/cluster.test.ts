@@ -1,4 +1,4 @@
-// Tests which node gets controller requests while the nodes disagree about who the controller is.
+// Tests that controller requests reach the controller even when some nodes have stale metadata.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -18,8 +18,8 @@ const HEDGED_REQUESTS_MAX = 2
 export interface BootstrapOptions extends ConnectionOptions {
   readonly bootstrap: readonly NetAddress[]
   /**
-   * Prefers the bootstrap addresses, in order, for requests that any node can serve and for controller requests. It is meant for a
-   * client next to a Chronik node, which forwards what it cannot serve. By default these go to any node and to the controller.
+   * If true, controller requests and requests that any node can serve go to the bootstrap addresses first, in order. This suits a
+   * client that runs beside a Chronik node, which forwards requests as needed.
    */
   readonly homeFirst?: boolean
 }
@@ -62,8 +62,8 @@ export interface ClusterInfo {
 }
 
 /**
- * Requests in one lane share a connection per node, and so wait for each other's responses. Long-running requests, such as a
- * consumer's fetches and a group member's joins, get their own lane.
+ * A lane is a separate set of connections, one per node. Requests on one connection wait for each other, so long-running requests,
+ * such as fetches and group joins, use their own lane.
  */
 export type RequestLane = 'main' | Brand<string, 'Lane'>
 
@@ -102,8 +102,8 @@ export class Cluster {
   }
 
   /**
-   * Call this before deleting or creating a topic. On success, call the returned function, with the new id after a creation. The
-   * previous topic of that name is then ignored, even if a node with stale metadata still reports it.
+   * Call this before deleting or creating a topic, and call the returned function on success (with the new topic id after a
+   * creation). The client then ignores the old topic if a node with stale metadata still reports it.
    */
   replacingTopic(name: string): (created?: string) => void {
     const replaced = this.#incarnations.replacing(name, this.#topics.get(name)?.topicId)
@@ -167,7 +167,7 @@ export class Cluster {
         const connection = await raceTimeout(this.env.timers, opening, NODE_SILENCE_MS)
         if (connection !== undefined && connection.silentMs < NODE_SILENCE_MS) return connection
         silent.push(opening)
-        // Handle a failure that comes after the caller has stopped waiting.
+        // Catch a late connection failure, so that it does not become an unhandled rejection.
         opening.catch((error: unknown) => (failure = error))
       } catch (error) {
         if (error instanceof ClientError) throw error
@@ -180,8 +180,8 @@ export class Cluster {
   }
 
   /**
-   * Connects to the controller, or to any node if none is known. `elsewhere` bypasses the `homeFirst` node, which failed to forward
-   * the request and may be partitioned from the others. Throws RequestError.
+   * Connects to the controller, or to any node if none is known. With `homeFirst`, it uses a bootstrap node instead, unless
+   * `elsewhere` is set because that node failed to forward the request. Throws RequestError.
    */
   async controllerConnection(elsewhere = false): Promise<BrokerConnection> {
     if (this.#options.homeFirst === true && !elsewhere) return this.anyConnection()
@@ -200,7 +200,7 @@ export class Cluster {
     )
   }
 
-  /** Allocates a lane for the caller's exclusive use. Release it with `closeLane`. */
+  /** Allocates a lane (a dedicated set of connections) for the caller. Release it with `closeLane`. */
   openLane(): RequestLane {
     return `lane-${this.#nextLane++}` as RequestLane
   }

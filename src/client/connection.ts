@@ -73,9 +73,12 @@ const CLIENT_SOFTWARE = { clientSoftwareName: 'chronik', clientSoftwareVersion: 
 const API_VERSIONS_VERSION = 3
 /** The fraction of a SASL session's lifetime after which the client re-authenticates before its next request. */
 const REAUTHENTICATE_FRACTION = 0.8
-/** Socket buffers and proxies hide the progress of an upload, so a request gets the time that its bytes take at 256 kbit/s. */
+/**
+ * The slowest upload rate assumed (256 kbit/s). A request's timeout is extended by its upload time at this rate, because socket
+ * buffers hide upload progress.
+ */
 const UPLOAD_BYTES_PER_MS_MIN = 32
-/** The most bytes of acks=0 requests that socket buffers are assumed to still hold. */
+/** The cap on bytes of earlier acks=0 requests that count toward a request's upload time, since socket buffers hold no more than this. */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024
 
 export class BrokerConnection {
@@ -262,7 +265,7 @@ export class BrokerConnection {
     this.#flush()
   }
 
-  /** KIP-368: a broker closes the connection of an expired session at its next request. */
+  /** Re-authenticates shortly before the SASL session expires, because the broker would otherwise close the connection (KIP-368). */
   #reauthenticateIfDue(): void {
     if (this.#isAuthenticating || this.#env.clock.monotonicMs() < this.#reauthenticateAtMs) return
     this.#authenticate().catch((error: Error) => {

@@ -19,7 +19,7 @@ export class Coordinator {
   readonly #lane: RequestLane
   #address: { nodeId: number; host: string; port: number } | undefined
 
-  /** Pass a dedicated `lane` if the caller's requests can block for long. */
+  /** If the caller's requests can block for a long time, pass a `lane` of its own, so that they use a separate connection. */
   constructor(cluster: Cluster, key: string, lane: RequestLane = 'main', kind: keyof typeof KEY_TYPES = 'group') {
     this.#cluster = cluster
     this.#key = key
@@ -39,8 +39,8 @@ export class Coordinator {
   }
 
   /**
-   * Looks up the unknown coordinators of many groups of one cluster in batches. A group whose lookup fails repeats it on its next
-   * call, which reports the error. Throws RequestError.
+   * Looks up the coordinators of many groups in batched requests. A per-group error is ignored here, because that group's next
+   * request repeats the lookup and reports it. Throws RequestError.
    */
   static async findAll(cluster: Cluster, groups: readonly Coordinator[]): Promise<void> {
     const unknown = groups.filter((one) => one.#address === undefined && one.#kind === 'group')

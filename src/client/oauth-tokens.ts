@@ -19,7 +19,7 @@ export interface ClientCredentials {
 
 const TIMEOUT_MS = 10_000
 const RESPONSE_BYTES_MAX = 1024 * 1024
-/** Connections that open together share a token. A longer reuse would shorten their sessions, which end with the token. */
+/** The longest time that a token is reused for new connections. It is short because a SASL session ends when its token expires. */
 const REUSE_MS_MAX = 60_000
 
 /** The client credentials grant of RFC 6749, section 4.4. */

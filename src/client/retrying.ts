@@ -33,7 +33,8 @@ export function retrying<T>(
     const done = error instanceof RequestError && error.mayBeDone && limits.repeatable === false
     const final = error instanceof KafkaError && error.error === limits.final
     if (done || final || !isTransient(error)) return false
-    // However long the first attempt ran, retry a transient failure at its end.
+    // Restart the timeout after the first failure, so that a long first attempt is still retried, unless it was just waiting on an
+    // unresponsive node.
     if (loop.attempt === 1 && !isSilence(error)) loop.deadline.restart()
     return true
   }

@@ -1,4 +1,4 @@
-// Work that takes longer than a timeout succeeds while it makes progress, and fails when the progress stops.
+// Tests that slow requests do not time out while they make progress, and do time out when progress stops.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Another broker may put any int64 into a response. Tests that such a value affects only the item that contains it.
+// Tests that an extreme int64 value in another broker's response affects only the item that contains it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

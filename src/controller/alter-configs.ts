@@ -230,7 +230,7 @@ function resourceOf(
     }
     return {
       current: topic.configs,
-      // The defaults from before the request, which may change them itself.
+      // Use the defaults from before the request, because the same request may also change broker configs.
       defaultOf: (name) => describeTopicConfigs(initial.brokerLayers, [name])[0]?.value ?? undefined,
       isList: (name) => configDefinitionOf(topicConfigs, name)?.type === 'list',
       lockedBecause: (name) =>

@@ -31,7 +31,6 @@ function controllerAt(level: number) {
         partitions: [],
         report: { selection, problems: [{ kind: 'acl', severity: 'error', message, names: [], count: 0 }] },
       }
-      // A report uses only the time from the context.
       const context = { nowMs } as Parameters<typeof decideAlterLinks>[2]
       const { changes, response } = decideAlterLinks(state, [change], context)
       state = changes.reduce(applyRecord, state)

@@ -33,7 +33,7 @@ import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { splitIntoLinkRecords } from './records/topic-link.ts'
 
-/** A node of an earlier version forwards no `report`. */
+/** `report` is optional, because nodes of earlier versions omit it when they forward the command. */
 export type LinkChange = Omit<DecodedValue<typeof linkChange>, 'report'> &
   Partial<Pick<DecodedValue<typeof linkChange>, 'report'>>
 type Decided = Decision<MetadataRecord, CommandResult>
@@ -43,7 +43,7 @@ const SELECTION_LENGTH_MAX = 255
 const UNCHANGED: Decided = { changes: [], response: DONE }
 
 export const linkCommands = {
-  /** FENCED_STATE_EPOCH: the topic is deleted, promoted, or has another generation. */
+  /** Fails with FENCED_STATE_EPOCH if the topic was deleted or promoted, or another link process took it over. */
   alterLinks: defineBatchCommand({
     since: Level.LINK,
     args: json.tuple(json.array(jsonTypeOf(linkChange) as json.Type<LinkChange>)),
@@ -55,7 +55,7 @@ export const linkCommands = {
   }),
 }
 
-/** A change is forwarded as the protocol decoded it. A nullable tagged field may be unknown to the sender's version. */
+/** Derives the JSON validator for a protocol type. Nullable tagged fields are optional, because older senders do not know them. */
 function jsonTypeOf(node: TypeNode): json.Type {
   switch (node.kind) {
     case 'struct': {
@@ -127,7 +127,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: BatchConte
   if (action === LinkAction.claim) {
     return stored(topicId, { ...link, generation, sequence: 0, reportedAtMs, leaseMs })
   }
-  // A request that timed out may arrive after the next request.
+  // Reject stale requests: one that timed out may arrive after its successor.
   if (sequence < link.sequence) return refused('REQUEST_TIMED_OUT', 'A later request was applied.')
   if (action === LinkAction.update) {
     const { changes, response } = update(state, topic, change, context)
@@ -167,7 +167,10 @@ function create(state: MetadataState, change: LinkChange, context: BatchContext)
   return { changes: [...created.changes, ...changes], response }
 }
 
-/** Also removes the reports of this source's link processes that have ended, and the oldest one if there are too many. */
+/**
+ * Stores a link process's problem report. Removes expired reports of the same source cluster, and the oldest report if there are too
+ * many.
+ */
 function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchContext): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
   if (levelOf(state) < Level.LINK_REPORTS) {
@@ -194,7 +197,7 @@ function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Bat
   return { changes: [...changes, recordOf(added, false)], response: DONE }
 }
 
-/** Partitions are added even if a config is refused, so that their records are still copied. */
+/** Updates a linked topic's partition count and configs. Partitions are added even if a config is rejected, so that copying continues. */
 function update(
   state: MetadataState,
   { id, name, ...topic }: TopicImage,
@@ -220,7 +223,10 @@ function update(
   }
 }
 
-/** Records each partition's copied end only once, because a repeated promotion may find a sealed log whose end includes abort markers. */
+/**
+ * Records the offset at which copying ended in each partition. Only the first value counts, because a retried promotion may report an
+ * end that includes abort markers.
+ */
 function endCopy(topic: TopicImage, link: TopicLink, ends: readonly PartitionLink[]): Decided {
   if (link.phase === LinkPhase.linked) {
     return refused('INVALID_REQUEST', `Topic '${topic.name}' is not being promoted.`)

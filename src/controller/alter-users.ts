@@ -43,7 +43,10 @@ const userChange = json.object({
 export type UserChange = json.Infer<typeof userChange>
 
 export const userCommands = {
-  /** Atomic for each user, with one result for each. With `firstOnly`, it succeeds without a change if the cluster has had users. */
+  /**
+   * Applies each user's changes atomically and returns one result per user. With `firstOnly`, does nothing if the cluster has ever
+   * had users.
+   */
   alterUsers: defineCommand({
     since: Level.USERS,
     args: json.tuple(json.array(userChange), json.optional(json.object({ firstOnly: json.optional(json.boolean) }))),
@@ -58,7 +61,7 @@ export const userCommands = {
 
 const usersOf = (changes: readonly UserChange[]): string[] => [...new Set(changes.map(({ user }) => user))]
 
-/** The decoy seed is written with the first user and never removed, so it outlives every user, in the log and in snapshots. */
+/** Whether the cluster has ever had a user. `decoySeed` shows this, because it is written with the first user and never removed. */
 export const hasHadUsers = ({ decoySeed }: Pick<MetadataState, 'decoySeed'>): boolean => decoySeed !== undefined
 
 function decideAlterUsers(

@@ -28,7 +28,6 @@ test('each topic is checked against all earlier ones, across chunks', async () =
   const names = Array.from({ length: 1_000 }, (_, i) => `t${i}`)
   const asked = ['a.b', 'twice', ...names, 'a_b', 'twice', 'beyond'].map((name) => topic(name))
   const creating = rig.controller.createTopics(asked)
-  // Concurrent requests are decided between chunks, against the state at that time.
   const meanwhile = rig.controller.createTopics([topic('t0'), topic('t999')])
   await rig.time.settle()
   const results = await creating

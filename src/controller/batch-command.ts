@@ -31,7 +31,7 @@ type BatchArgs = readonly [
 type ItemOf<Args extends BatchArgs> = NoInfer<Args[0][number]>
 
 export interface BatchContext extends CommandContext {
-  /** The keys (`clientPartitionKey`) that occur more than once in the whole request. */
+  /** The item keys (from `keyOf`) that occur more than once in the whole request. */
   readonly twice: ReadonlySet<string | undefined>
   /** The context of the first chunk, before the request changed anything. */
   readonly initial: CommandContext
@@ -134,8 +134,8 @@ function piecesOf<Item>(items: readonly Item[], weightOf: (item: Item) => number
 }
 
 /**
- * If the controller changed between two chunks, only part of the request was applied. `NOT_CONTROLLER` would imply that nothing was,
- * and clients would resend everything, so it is replaced with a timeout.
+ * Replaces `NOT_CONTROLLER` with a timeout if the controller changed after some chunks were applied. `NOT_CONTROLLER` would tell
+ * clients that nothing was applied, and they would resend everything.
  */
 function reconcileChunkResults<Item, Result extends CommandResult>(
   items: readonly Item[],

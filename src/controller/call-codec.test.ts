@@ -1,4 +1,4 @@
-// Commands that no released version sends yet. `verify/released` compares the others with the releases.
+// Pins the encoding of commands that no released version sends yet. `verify/released` checks all other commands against the releases.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

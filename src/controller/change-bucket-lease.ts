@@ -1,4 +1,4 @@
-// Decides a renewal of the bucket lease. Of several nodes that renew the same lease, one succeeds.
+// Decides renewals of the cluster's lease on the tiered storage bucket. If several nodes renew the same lease, only one succeeds.
 
 import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
@@ -8,7 +8,7 @@ import { type CommandResult, commandResult, defineCommand, DONE, failed } from '
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
-/** The newest marker in the bucket may lag the metadata by fewer renewals than this and still be recognized. */
+/** How many recent lease ids are kept, so that a lease marker in the bucket is still recognized if it is a few renewals behind. */
 const IDS_MAX = 8
 const TOO_EARLY = `The bucket lease needs ${LEVEL_FEATURE} ${Level.BUCKET_LEASE}: run "chronik cluster upgrade".`
 

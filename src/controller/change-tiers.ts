@@ -37,7 +37,7 @@ const seenTierChange: json.Type<GuardedTierChange> = json.object({
 })
 
 export const tierCommands = {
-  /** A change that is already applied succeeds. Any error that is not `isUndecided` is final, and the caller must reread the state. */
+  /** Idempotent. After a definite error (not `isUndecided`), the caller must reread the tiered storage state instead of retrying. */
   changeTiers: defineBatchCommand({
     since: Level.TIERS,
     args: json.tuple(json.array(seenTierChange)),
@@ -109,8 +109,8 @@ function decideOne(state: MetadataState, change: GuardedTierChange): MetadataRec
 const TOO_EARLY = `Tiered storage needs ${LEVEL_FEATURE} ${Level.TIERS}: run "chronik cluster upgrade".`
 
 /**
- * Whether the change adds tiered data. After tiering is turned off, existing data may still be trimmed. Without segments, `end` only
- * follows the log start offset.
+ * Whether the change adds data to tiered storage, as opposed to trimming it. Without segments, `end` only tracks the log start
+ * offset, so a higher `end` adds nothing.
  */
 const isMore = ({ end, segments }: Pick<TierState, 'end' | 'segments'>, now: TierState | undefined): boolean =>
   now === undefined || (segments > 0 && end.offset > now.end.offset)

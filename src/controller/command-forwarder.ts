@@ -37,7 +37,7 @@ const LEADER_WAIT_MS_MAX = 5_000
 const LEADER_RETRY_MS = 20
 /** How long a result waits for this node to apply the change. */
 const APPLIED_WAIT_MS_MAX = 5_000
-/** How long `waitsForAllNodes` waits for unresponsive nodes. Longer than a node keeps following a controller that it does not hear from. */
+/** How long to wait for unresponsive nodes to apply a change. By then, such a node has stopped trusting this controller. */
 const HEARD_WAIT_MS_MAX = 3_000
 const HEARD_RETRY_MS = 5
 
@@ -118,8 +118,8 @@ export class CommandForwarder {
   }
 
   /**
-   * Waits until the other nodes have caught up with this node's metadata. A node that is not up has no controller, and waits for one
-   * before it accepts offset commits. For a node that stops responding, the timeout is long enough for the same to become true.
+   * Waits until all reachable nodes have applied this node's metadata. Unreachable nodes can be skipped after the timeout, because a
+   * node that has lost the controller accepts no offset commits until it finds one again.
    */
   async #waitForAllNodes(): Promise<void> {
     const { offset, brokers } = this.#controller.image

@@ -43,8 +43,8 @@ export type ResultOf<Name extends CommandName> = { [N in CommandName]: json.Infe
 export const COMMANDS: { readonly [Name in CommandName]: Command<ArgsOf<Name>, ResultOf<Name>> } = TABLE
 
 /**
- * A method for each command. It resolves after the change is committed and applied on this node: the image shows it, and the listeners
- * of `onChange` were called. It never rejects; a result that was not decided, or whose commit is unknown, satisfies `isUndecided`.
+ * One method for each controller command. Each resolves once the change is committed and applied on this node, and never rejects. If
+ * the outcome is unknown, the result satisfies `isUndecided`.
  */
 export type ControllerCommands = {
   [Name in keyof Table]: (...args: ArgsOf<Name>) => Promise<ResultOf<Name>>

@@ -325,7 +325,7 @@ test('every record type round-trips, and an unknown type is rejected', () => {
     type: 'broker',
     broker: { nodeId: asNodeId(7), directoryId: 'd', rack: 'r', listeners: [], raft: null, http: null },
   })
-  // The format from before brokers registered these addresses: version 0, without the last two fields.
+  // Build a record in the older format: version 0, without the last two address fields.
   const old = Uint8Array.from([...before.subarray(0, -3), before.at(-1)!])
   old[3] = 0
   assert.deepEqual(decodeMetadataRecord(old), decodeMetadataRecord(before))

@@ -40,7 +40,7 @@ const createTopic = json.object({
 })
 export type CreateTopic = json.Infer<typeof createTopic>
 
-/** `call-codec.ts` carries a Map through JSON. */
+/** Validates a Map of strings. `call-codec.ts` encodes Maps in JSON. */
 const configMap = json.where<ReadonlyMap<string, string>>(
   'a map of strings',
   (value) => value instanceof Map && [...value].flat().every((text) => typeof text === 'string'),
@@ -216,7 +216,7 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   }
   const internal = internalTopicSpec(name)
   if (internal !== undefined) {
-    // A user's topic with a similar name must not keep a coordinator from working, so collisions do not count.
+    // Skip the '.'/'_' collision check for internal topics, so that a similarly named user topic cannot block their creation.
     if (levelOf(state) >= internal.level) return undefined
     return failed(
       'INVALID_REQUEST',

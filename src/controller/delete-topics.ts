@@ -45,11 +45,11 @@ export const topicChangeCommands = {
     args: json.tuple(json.array(topicKey)),
     result: deleteTopicResult,
     refuse: (error, { name, id }) => ({ ...error, name: name ?? null, topicId: id ?? ZERO_UUID }),
-    // A request may name one topic both by its name and by its id.
+    // Detect duplicates by topic id, because a request may name one topic both by name and by id.
     keyOf: (key, state) => topicOfKey(state, key)?.id,
     decide: decideDeleteTopics,
-    // Another topic may take the name as soon as the deletion is answered. A node that had not applied the deletion would mistake
-    // the new topic for the old one: a group coordinator would drop offsets that it had acknowledged.
+    // The topic may be re-created right after the response. A group coordinator that applied the deletion late would then drop
+    // offsets already committed for the new topic.
     waitsForAllNodes: true,
   }),
   createPartitions: defineBatchCommand({
@@ -72,7 +72,7 @@ function decideDeleteTopics(
   { twice }: BatchContext,
 ): Decision<MetadataRecord, DeleteTopicResult[]> {
   const changes: MetadataRecord[] = []
-  // `twice` misses duplicates of a topic that was created after the request's first chunk.
+  // Track deletions here too, because `twice` misses topics that were created after the request's first chunk was decided.
   const deleted = new Set<string | undefined>()
   const response = keys.map((key): DeleteTopicResult => {
     const topic = topicOfKey(state, key)

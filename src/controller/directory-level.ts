@@ -51,11 +51,11 @@ export class DirectoryLevel {
       this.#follow()
     } catch (error) {
       if (this.#closed) return
-      // Law R4: a write is not retried after a failed fsync.
+      // Only a full disk is retried. Other errors are fatal, because a write must not be retried after a failed fsync (law R4).
       if (!isDiskError(error, 'ENOSPC')) {
         return env.host.fatal('the feature level could not be persisted', error)
       }
-      // Nothing in the new level's formats is written to the directory until the level is persisted.
+      // Retrying later is safe, because no data in the new level's formats is written until the level is persisted.
       env.log.warn('the disk is full: the feature level could not be persisted', { level })
       this.#timer = env.timers.after(RETRY_MS, () => {
         this.#writing = false

@@ -85,7 +85,7 @@ export class FeatureLevelUpgrader {
       { ...upgrade, upgradeType: UpgradeType.upgrade },
     ])
     this.#raising = false
-    // The next check retries.
+    // Only log the failure. The next periodic check retries.
     if (errorCode !== ErrorCode.NONE) {
       env.log.warn('the feature level could not be raised', { level, reason: errorMessage })
     }

@@ -1,5 +1,4 @@
-// The first metadata records of a new cluster. It starts at the highest feature level that all its founders support. They are all up,
-// or just were, because forming a cluster needs every founder.
+// The first metadata records of a new cluster. The cluster starts at the highest feature level that all its founding nodes support.
 
 import { highestCommonLevel, Level, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Voter } from '../base/voter.ts'

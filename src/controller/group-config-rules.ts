@@ -1,5 +1,4 @@
-// What the controller requires of group configs beyond their table: the feature level, the group id, their number, and the name of a
-// dead-letter topic.
+// Additional validation of group configs: the feature level, the group id, the number of configured groups, and the dead-letter topic name.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
@@ -7,7 +6,7 @@ import { type CommandResult, failed } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import { topicNameProblem } from './topic-names.ts'
 
-/** Every node keeps the id in memory, and each of the group's records in the metadata log repeats it. */
+/** Limited because every node keeps the group id in memory, and each of the group's config records repeats it. */
 export const CONFIGURED_GROUP_ID_LENGTH_MAX = 1_000
 
 /** Returns the reason why this group id cannot have configs, or undefined if it can. */
@@ -38,7 +37,10 @@ export function groupCountRefusal(count: number, broker: BrokerConfigs): Command
 
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 
-/** Kafka accepts a name without the prefix, and fails only when it writes the first dead letter, which is then lost. */
+/**
+ * Returns why the dead-letter topic name is invalid, if it is. Unlike Kafka, this checks the prefix now, before a dead letter can be
+ * lost.
+ */
 export function deadLetterNameProblem(
   changed: readonly (readonly [name: string, text: string])[],
   broker: BrokerConfigs,

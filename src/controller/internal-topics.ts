@@ -89,7 +89,10 @@ export function internalTopicSpec(name: string): InternalTopicSpec | undefined {
   return SPECS.get(name)
 }
 
-/** Also returns undefined if a user created a topic with this name before it was reserved. That topic remains a user topic. */
+/**
+ * Returns the internal topic with this name. Returns undefined if it does not exist, or is a user topic that predates the reserved
+ * name.
+ */
 export function internalTopic(image: Pick<MetadataImage, 'topics'>, name: string): TopicImage | undefined {
   const topic = image.topics.get(name)
   return topic?.isInternal === true ? topic : undefined

@@ -62,7 +62,7 @@ export const nodeCommands = {
     result: json.object({ ...RESULT_FIELDS, first: json.number, count: json.integer }),
     refuse: (error) => ({ ...error, first: -1, count: 0 }),
     decide: ({ nextProducerId }, [{ usedBelow = 0 } = {}], { era }) => {
-      // After an accepted loss, blocks may have been allocated that this log does not record.
+      // Start a new id range after each accepted metadata loss, because the lost records may have allocated further blocks.
       const first = nextProducerIdBlockStart(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
       return {
         changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],

@@ -7,8 +7,8 @@ import type { LogHost } from '../replicated-log/replicated-log.ts'
 import type { Store } from '../storage/store.ts'
 
 /**
- * Drops replicas whose topic was deleted before their files were removed. Call it only after registration. By then this node has
- * applied at least as much metadata as in its previous run, so a missing topic really was deleted.
+ * Deletes local replicas of topics that no longer exist. Call it only after this node has registered: its metadata is then at least
+ * as new as before the restart, so a missing topic really was deleted.
  */
 export function dropOrphans(parts: {
   readonly env: Pick<Env, 'log'>

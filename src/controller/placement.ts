@@ -19,7 +19,7 @@ export interface PlacementNode {
   readonly up: boolean
 }
 
-/** A machine is named after its first shard, which records no name of its own (decision 0051). */
+/** Returns the name of the node's machine, which is the node id of the machine's first shard (decision 0051). */
 export const machineNameOf = (image: Pick<MetadataImage, 'members'>, nodeId: NodeId): string =>
   image.members.get(nodeId)?.machine ?? String(nodeId)
 
@@ -36,14 +36,14 @@ export function placementNodes(
     .toSorted((a, b) => a.nodeId - b.nodeId)
 }
 
-/** Equal for nodes that share a rack; likewise `machineOf`. */
+/** Returns a key that is equal for nodes in the same rack. A node without a rack gets its own key. */
 export const rackOf = ({ rack, nodeId }: PlacementNode): string | NodeId => rack ?? nodeId
 export const machineOf = ({ machine, nodeId }: PlacementNode): string | NodeId => machine ?? nodeId
 
 /** The highest replication factor that the nodes allow. */
 export const machineCount = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(machineOf)).size
 
-/** One, three or five: an even number of voters tolerates no more failures than one fewer. */
+/** Returns 1, 3 or 5 voters. An even number of voters would tolerate no more failures than the next lower odd number. */
 export const oddQuorumSize = (machines: number): number => (machines >= 5 ? 5 : machines >= 3 ? 3 : 1)
 
 /**

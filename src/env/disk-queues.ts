@@ -3,18 +3,19 @@
 import type { DiskLane } from './disk.ts'
 import { Limiter } from './limiter.ts'
 
-/** How many operations of one queue run concurrently. Callers limit the commit lane to the same number. */
+/** The concurrency limit of one disk queue. The `commit` lane has no queue, so its callers apply this limit themselves. */
 export const QUEUE_WIDTH = 2
 /**
- * The concurrency of operations other than commits and reads, if there are enough threads. It is higher because a slot is freed only
- * in the next event loop iteration, and a busy node runs only a few hundred of those per second.
+ * The concurrency limit for disk operations other than commits and reads, if the thread pool is large enough. It exceeds
+ * `QUEUE_WIDTH` because a slot is freed only in the next event loop iteration, and a busy node runs only a few hundred iterations per
+ * second.
  */
 export const WIDE_QUEUE_WIDTH = 8
 
 export interface QueueShares {
-  /** True if reads have their own queue. They mostly hit the page cache, and should not wait for other logs' writes and fsyncs. */
+  /** True if reads get a separate queue, so that page cache hits do not wait behind slow writes and fsyncs. */
   readonly readsApart: boolean
-  /** The concurrency of all operations except commits and, with `readsApart`, reads. */
+  /** The concurrency limit of the shared queue, which runs everything except commits and separately queued reads. */
   readonly othersMax: number
 }
 

@@ -15,7 +15,7 @@ export interface Disk {
   stat(path: string): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined>
   /** The file's modification time by the wall clock, or undefined if the path does not exist. */
   modifiedMs(path: string): Promise<number | undefined>
-  /** The inode number, or undefined if the path does not exist. A file keeps it across renames and restarts, but a copy gets a new one. */
+  /** The inode number, or undefined if the path does not exist. The number survives renames and restarts, but not copying. */
   fileId(path: string): Promise<number | undefined>
   /**
    * Creates a directory and its missing parents, and succeeds if it already exists. It is durable after `syncDirectory` on each
@@ -56,8 +56,8 @@ export interface DiskFile {
    */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>
   /**
-   * Like `write`, but these bytes and the file size needed to read them are durable when it returns. Earlier writes may not be.
-   * Intended for the `commit` lane, where it takes a single disk round trip.
+   * Like `write`, but the written bytes (and the file size) are durable on return. Earlier writes are not necessarily made durable.
+   * On the `commit` lane this takes a single disk round trip.
    */
   writeDurably(chunks: readonly Uint8Array[], position: number): Promise<void>
   /** fdatasync: makes durable every write that returned before this call, and the file size needed to read them. */
@@ -79,7 +79,7 @@ export type DiskErrorCode =
   | 'LOCKED'
   | 'OTHER'
 
-/** The only error type of disk operations, except for calls from a killed process in the simulator. */
+/** The error thrown by all disk operations. The only exception is a call from a killed process in the simulator. */
 export class DiskError extends Error {
   override readonly name = 'DiskError'
   readonly code: DiskErrorCode

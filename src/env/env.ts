@@ -1,6 +1,6 @@
-// The environment as ports. Everything outside `env/node` gets its clock, timers, randomness, disk and network from here, so that the
-// same code runs in the simulator. `env/node` is the real implementation and `env/sim` the simulated one. Both pass the contract
-// tests in `env/contract`.
+// `Env` bundles the interfaces (ports) to the outside: clock, timers, randomness, disk and network. Code outside `env/node` uses only
+// these, so that it also runs in the simulator. `env/node` is the real implementation and `env/sim` the simulated one. Both pass the
+// contract tests in `env/contract`.
 
 import type { Disk } from './disk.ts'
 import type { Network } from './network.ts'
@@ -30,7 +30,7 @@ export interface Clock {
 export const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface Timers {
-  /** Calls `callback` once, after at least `delayMs`. Any non-negative delay is allowed, because it may come from a 64-bit config. */
+  /** Calls `callback` once, after at least `delayMs`. The delay has no upper limit, because configs can hold 64-bit values. */
   after(delayMs: number, callback: () => void): Timer
   /** Calls `callback` in a later turn of the event loop, after the I/O events already waiting (as setImmediate). */
   soon(callback: () => void): Timer
@@ -69,8 +69,8 @@ export interface Host {
    */
   fatal(message: string, cause?: unknown): never
   /**
-   * Runs a computation that finishes in a later turn and uses no other port, such as Web Crypto on the thread pool. Simulated time stands
-   * still meanwhile, so a seed still decides the order of events.
+   * Runs asynchronous CPU work that does no I/O, such as Web Crypto. The simulator stops its clock until the work finishes, which
+   * keeps runs deterministic.
    */
   compute<T>(work: () => Promise<T>): Promise<T>
   /** The resident memory of this process in bytes. */
@@ -79,9 +79,6 @@ export interface Host {
   cpuSeconds(): number
   /** The number of open file descriptors and their limit, or undefined if the OS does not report them. */
   descriptors(): Promise<{ readonly open: number; readonly max: number } | undefined>
-  /**
-   * Reports the event loop lag several times per second, which is how long a client's bytes may wait before they are read. Returns a
-   * function that stops the reports.
-   */
+  /** Calls `late` several times per second with the event loop lag. Returns a function that stops the reports. */
   watchLoop(late: (seconds: number) => void): () => void
 }

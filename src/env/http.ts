@@ -17,7 +17,7 @@ export interface HttpListenOptions {
   readonly largeBodies?: LargeBodies | undefined
 }
 
-/** Paths whose bodies may exceed HTTP_BODY_BYTES_MAX. A port holds at most HTTP_LARGE_BODIES_BYTES_MAX of such bodies at a time. */
+/** Allows bodies above HTTP_BODY_BYTES_MAX on some paths. Each listener buffers at most HTTP_LARGE_BODIES_BYTES_MAX of them. */
 export interface LargeBodies {
   readonly applies: (path: string) => boolean
   readonly bytesMax: number
@@ -43,8 +43,8 @@ export interface HttpRequest {
   /** The client's certificate in DER form, verified against a trusted CA. */
   readonly certificate?: Uint8Array | undefined
   /**
-   * True if the request came on one of the few overflow connections beyond HTTP_CONNECTIONS_MAX, which close after one response.
-   * Serve only urgent requests on them. They keep health probes working while other clients hold all connections.
+   * True if the listener is at HTTP_CONNECTIONS_MAX and the request arrived on one of a few reserve connections, which close after
+   * one response. The reserve keeps health probes working, so handlers should serve only urgent requests on it.
    */
   readonly crowded?: boolean
 }

@@ -4,7 +4,7 @@ import { escapeControlCharacters } from '../base/visible-text.ts'
 import type { LogFields, LogLevel } from './env.ts'
 
 export function formatLine(time: string, level: LogLevel, message: string, fields: LogFields): string {
-  // A line break in a message would look like another event.
+  // Replace line breaks, because a multi-line message would look like several log entries.
   let line = `${time} ${level.toUpperCase().padEnd(5)} ${message.replaceAll(/[\r\n]+/g, ' | ')}`
   for (const [key, value] of Object.entries(fields)) {
     if (value !== undefined) line += ` ${key}=${formatValue(value)}`

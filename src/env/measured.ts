@@ -38,7 +38,7 @@ export class Measured<Value> {
     try {
       this.#value = await this.#measure()
     } catch {
-      // The cause is reported elsewhere, so only mark the value as unknown.
+      // The cause of the failure is reported elsewhere, so just mark the value as unknown.
       this.#value = undefined
     }
     this.#measuring = undefined

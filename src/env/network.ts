@@ -58,14 +58,14 @@ export interface ConnectionHandlers {
   /** The handler may keep `chunk`. Never called while paused or after `onClose`. */
   onData(chunk: Uint8Array): void
   /**
-   * Supplies a buffer of at least `bytesMin` bytes for the next read, or undefined if there is none. If the connection uses it, the
-   * next chunk is a view of its start. Until that chunk arrives, the handler must not use or free the buffer, even after the
-   * connection closes.
+   * Supplies a buffer of at least `bytesMin` bytes for the next read, or undefined if the handler has none. If the connection reads
+   * into the buffer, the next `onData` chunk is a view of the buffer's start. Until that chunk arrives, the handler must not use or
+   * free the buffer, even after the connection closes.
    */
   room?(bytesMin: number): Uint8Array | undefined
   /**
-   * Called once, when the peer closed or reset the connection, it failed, or `close` or `destroy` finished. A clean close comes after
-   * all data, and otherwise `error` is set. `unread` holds bytes that had arrived during a pause when the connection failed.
+   * Called once when the connection ends for any reason. After a clean close, all data has been delivered and `error` is undefined.
+   * After a failure, `unread` holds any bytes that arrived while the connection was paused.
    */
   onClose(error?: NetError, unread?: Uint8Array): void
   /** Called after `write` returned false, once the queued bytes have dropped below the low-water mark. */
@@ -82,8 +82,9 @@ export interface Connection {
   /** Must be called once, in the event loop turn in which the connection was obtained. No data is read before that. */
   start(handlers: ConnectionHandlers): void
   /**
-   * Queues bytes in order. The caller must not modify them until `onTaken` is called, which happens once the OS has them all (never,
-   * if the connection closes first). Returns false above the high-water mark, and the caller should then wait for `onDrain`.
+   * Queues the chunks for sending. `onTaken` is called once the OS has accepted all of them (never, if the connection closes first),
+   * and the caller must not modify the chunks before then. Returns false above the high-water mark; the caller should then wait for
+   * `onDrain`.
    */
   write(chunks: readonly Uint8Array[], onTaken?: () => void): boolean
   /** The number of queued bytes not yet passed to the OS. */

@@ -23,8 +23,8 @@ export interface OutgoingRequest {
   /** The size limit of the response body. */
   readonly bytesMax: number
   /**
-   * For a request with a Range header, which a server may ignore. Of a response with status 200 and no Content-Range, only these bytes
-   * (`to` is exclusive) are kept and count towards `bytesMax`; what follows them is not read.
+   * The byte range to keep (`to` is exclusive) if the server ignores the Range header and responds with 200 and no Content-Range.
+   * Only this range counts towards `bytesMax`, and later bytes are not read.
    */
   readonly rangeOfWhole?: { readonly from: number; readonly to: number }
   /** The PEM CA certificates that verify the server over `https:`. Default: the well-known public CAs. */

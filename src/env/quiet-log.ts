@@ -1,5 +1,5 @@
-// A rate-limited log for lines that repeat while their cause lasts, or that an unauthenticated client can trigger, so that they
-// cannot fill the disk. It writes at most one line per cause and interval, with the number of suppressed lines.
+// A rate-limited log for messages that repeat or that unauthenticated clients can trigger, so that they cannot fill the disk. It
+// writes at most one line per cause and interval, and reports how many were suppressed.
 
 import type { Clock, LogFields, Logger } from './env.ts'
 

@@ -1,6 +1,6 @@
-// Retries, polling, back-off and deadlines. `retry` repeats what throws, `poll` repeats what returns an unwanted result, and
-// both run on `RetryLoop`, which a caller with more decisions drives itself. Nothing here knows whether an operation is safe
-// to repeat: the caller's predicate decides that. Attempts never overlap, and a deadline never interrupts one.
+// Retries, polling, back-off and deadlines. `retry` repeats an operation that throws, and `poll` repeats one until its result is
+// acceptable. Both are built on `RetryLoop`, which callers can also use directly. The caller decides whether an operation is safe to
+// repeat. Attempts never overlap, and a deadline never interrupts one.
 
 import type { Clock, Random, Timers } from './env.ts'
 
@@ -37,7 +37,7 @@ export async function raceTimeout<T>(timers: Delays, work: Promise<T>, timeoutMs
   }
 }
 
-/** A time limit on the monotonic clock. Restarting it on every progress turns it into an idle timeout. */
+/** A time limit on the monotonic clock. To use it as an idle timeout, call `restart` whenever there is progress. */
 export class Deadline {
   readonly #clock: MonotonicClock
   readonly #timeoutMs: number
@@ -49,7 +49,7 @@ export class Deadline {
     this.restart()
   }
 
-  /** Never negative. */
+  /** The remaining time, or 0 once the deadline has passed. */
   get leftMs(): number {
     return Math.max(0, this.#endMs - this.#clock.monotonicMs())
   }
@@ -67,20 +67,20 @@ export class Deadline {
 export interface BackoffPolicy {
   readonly firstMs: number
   readonly maxMs: number
-  /** Draws a factor for the capped delay, so that callers that failed together do not retry together. */
+  /** Returns a random factor to multiply the delay by, so that callers that failed together do not retry together. */
   readonly jitter?: () => number
 }
 
-/** 80 to 120% of the delay, as in Kafka's clients (KIP-580). */
+/** Jitter that scales a delay to 80 to 120%, as in Kafka's clients (KIP-580). */
 export const narrowJitter = (random: Pick<Random, 'float'>) => (): number => 0.8 + 0.4 * random.float()
 
-/** 50 to 100% of the delay, which therefore never exceeds `maxMs`. */
+/** Jitter that scales a delay to 50 to 100%, so that the result never exceeds `maxMs`. */
 export const wideJitter = (random: Pick<Random, 'float'>) => (): number => 0.5 + random.float() / 2
 
-/** Keeps the power of two finite, because 0 × Infinity is NaN. */
+/** Caps the exponent, because a `firstMs` of 0 times an infinite power of two would be NaN. */
 const DOUBLINGS_MAX = 40
 
-/** The delay after that many consecutive failures. */
+/** The delay after `failures` consecutive failures. */
 export function backoffMs({ firstMs, maxMs, jitter }: BackoffPolicy, failures: number): number {
   const doublings = Math.min(Math.max(failures - 1, 0), DOUBLINGS_MAX)
   return Math.min(firstMs * 2 ** doublings, maxMs) * (jitter?.() ?? 1)
@@ -89,7 +89,7 @@ export function backoffMs({ firstMs, maxMs, jitter }: BackoffPolicy, failures: n
 export interface RetryPolicy {
   /** The wait between two attempts: milliseconds, a back-off, or a function from the number of failures to milliseconds. */
   readonly delay: number | BackoffPolicy | ((failures: number) => number)
-  /** An attempt that fails after this time is the last. `RetryLoop.deadline` can restart it. Default: no limit. */
+  /** No new attempt starts after a failure later than this. `RetryLoop.deadline` can restart the timeout. Default: no limit. */
   readonly timeoutMs?: number
   /** When the timeout starts. With `first-failure`, even a slow first attempt is retried. Default: `start`. */
   readonly timeoutFrom?: 'start' | 'first-failure'

@@ -1,5 +1,5 @@
-// A sampled log for audit events that clients can trigger at will, with names of their choice. Within an interval, an event is logged
-// at its 1st, 10th, 100th, … occurrence, and the number of distinct events is bounded.
+// A sampled log for audit events that clients can trigger without limit. Within each interval, only the 1st, 10th, 100th, …
+// occurrence of an event is logged, and the number of distinct events is capped.
 
 import type { Clock, LogFields, Logger } from './env.ts'
 
@@ -11,7 +11,7 @@ export class SeldomLog {
   /** How often each event has occurred in this interval. */
   readonly #occurrences = new Map<string, number>()
   #sinceMs = -Infinity
-  /** The number of events dropped because of DIFFERENT_MAX since the last line that reported that count. */
+  /** How many events were dropped because of DIFFERENT_MAX. The next log line reports and resets this count. */
   #untold = 0
 
   constructor(env: { readonly clock: Clock; readonly log: Logger }) {

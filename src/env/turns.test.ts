@@ -22,7 +22,7 @@ test('no turn of the event loop does more than its share of the steps', async ()
   for await (const item of new Turns(new NodeTimers()).each(items())) assert.equal(item, next++)
   ended = true
   assert.equal(next, 10 * STEPS_PER_TURN)
-  // One extra, because an item is produced before the turn's budget is checked.
+  // Allow one extra step, because an item is produced before the turn's budget is checked.
   assert.ok(Math.max(...doneIn.values()) <= STEPS_PER_TURN + 1)
 })
 

@@ -3,8 +3,8 @@
 import type { Timers } from './env.ts'
 
 /**
- * A step is a few microseconds of work, such as describing a partition or half a kilobyte of JSON. A turn's steps take less than a
- * millisecond.
+ * The work budget of one event loop turn, which adds up to less than a millisecond. A step is a few microseconds of work, such as
+ * describing one partition.
  */
 export const STEPS_PER_TURN = 100
 /** The number of bytes of text or records that can be read or written in one step. */
@@ -19,8 +19,8 @@ export class Turns {
   }
 
   /**
-   * Charges `steps` to this turn, after waiting for the next turn if the budget is used up. Call it before the work, or after it if
-   * the count is known only then.
+   * Deducts `steps` from the budget, first yielding to the event loop if the budget is used up. Call this before doing the work, or
+   * afterwards if the amount is not known in advance.
    */
   async take(steps = 1): Promise<void> {
     if (this.#left <= 0) {

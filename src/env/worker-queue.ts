@@ -1,5 +1,4 @@
-// A bounded queue in front of one worker thread. The thread starts with the first request, and ends when a request times out or when
-// it has been idle; the next request starts another.
+// A bounded request queue for one worker thread. The thread is started on demand, and stopped after a request timeout or an idle period.
 
 import type { Env, Host, Timer } from './env.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, WorkerThread } from './workers.ts'
@@ -34,7 +33,7 @@ export class WorkerQueue<Request, Response> {
     this.#options = options
   }
 
-  /** `size` is what the request counts against `sizeMax`. Rejects if the handler throws. */
+  /** Queues the request, which counts as `size` towards `sizeMax`. Rejects if the handler throws. */
   async run(request: Request, size: number): Promise<QueuedOutcome<Response>> {
     if (this.#closed) return { kind: 'stopped' }
     const { lengthMax, sizeMax, idleMs } = this.#options

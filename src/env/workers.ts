@@ -4,8 +4,8 @@
 export type WorkerHandler<Request, Response> = (request: Request) => Promise<Response>
 
 /**
- * The exports of a module that a thread runs. Reach that module only through `import()`: the bundler then gives it a file of its own
- * that keeps these exports. The handler uses no port, and requests and responses must survive `structuredClone`.
+ * The exports of a module that runs in a worker thread. Load the module only with `import()`, so that the bundler emits it as a
+ * separate file with these exports. The handler must not use `Env`, and its requests and responses must survive `structuredClone`.
  */
 export interface WorkerProgram<Request, Response> {
   readonly workerModuleUrl: string

@@ -6,8 +6,8 @@ import type { GroupMetadataPort } from './group-api.ts'
 import { GroupError } from './group-batch.ts'
 
 /**
- * Returns undefined if the feature level is active. UNSUPPORTED_VERSION is fatal to most clients, so it is never based on stale
- * metadata.
+ * Returns an error unless the feature level is active. Refreshes the metadata before returning UNSUPPORTED_VERSION, because most
+ * clients treat that error as fatal.
  */
 export async function checkGroupFeatureLevel(
   metadata: GroupMetadataPort,

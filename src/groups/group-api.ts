@@ -111,7 +111,7 @@ export interface GroupMetadataPort {
    * epoch.
    */
   endOfEpoch(topic: string, partition: number, epoch: number): number | undefined
-  /** Whether a controller is reachable. If so, this node learns of a topic's deletion before its name is reused. */
+  /** Whether a controller is reachable. If so, this node is sure to learn of a topic's deletion before the topic's name is reused. */
   hasController(): boolean
   /** Resolves with true once this node has all metadata committed before the call, or false if that can't be confirmed now. */
   caughtUp(): Promise<boolean>
@@ -130,6 +130,9 @@ export interface GroupCoordinatorOptions {
   /** Returns the current broker configs. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
-  /** A function, because the share coordinator is built after this one. Share groups need it. */
+  /**
+   * Returns the share coordinator, which share groups need. It is a function because the share coordinator is constructed after the
+   * group coordinator.
+   */
   readonly shareState?: (() => ShareStatePort) | undefined
 }

@@ -1,12 +1,12 @@
-// The records produced by one decision about a group. Each record is applied to the group as it is added, so the rest of the decision
-// and later decisions see it. The records are rolled back if the decision fails or the log rejects the batch.
+// The records that one request or timeout writes for a group. Each record is applied to the in-memory group as it is added, so later
+// code sees it at once. The records are rolled back if the operation fails or the log rejects the batch.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { Group } from './group.ts'
 import type { KeyedRecord, RecordTable, RecordType } from './heartbeat/record-table.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
-/** An error response. A decision that returns one writes nothing. */
+/** An error response. If the callback of `GroupHost.write` returns one, nothing is written. */
 export class GroupError {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null

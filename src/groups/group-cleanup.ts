@@ -44,7 +44,7 @@ export class GroupCleanup {
         .map((key) => offsetTombstone(groupId, key)),
     )
     if (coordinatorPartition.appendInBatches(records)) return
-    // The disk is full or overloaded, so retry later.
+    // The log rejected the tombstones because the disk is full or overloaded, so retry later.
     if (this.#isRetryScheduled) return
     this.#isRetryScheduled = true
     coordinatorPartition.after(DROP_RETRY_MS, () => {
@@ -60,9 +60,8 @@ export class GroupCleanup {
   }
 
   /**
-   * Deletes the offsets of topics that were deleted while the partition had no coordinator, even if their names were reused. Offsets
-   * are accepted only for existing topics, so a topic that is missing from metadata newer than this leadership must have been
-   * deleted.
+   * Deletes the offsets of topics that were deleted while the partition had no coordinator, even if their names were reused. Metadata
+   * is refreshed first. Offsets are accepted only for existing topics, so a topic that is still missing then must have been deleted.
    */
   async #dropDeleted(): Promise<void> {
     const { metadata, coordinatorPartition } = this.#host
@@ -75,7 +74,7 @@ export class GroupCleanup {
     this.dropTopics((topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)))
   }
 
-  /** Deletes expired offsets and groups. Skips those with a pending commit, because the tombstone would delete that too. */
+  /** Deletes expired offsets and groups. Skips those with a pending commit, because the tombstone would also delete the new offset. */
   #expire(): void {
     const { coordinatorPartition, groups, offsets } = this.#host
     const records: OffsetsTopicRecord[] = []

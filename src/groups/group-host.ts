@@ -1,4 +1,4 @@
-// The groups that this node coordinates in one partition, and the write path for decisions about them. Decisions run immediately, in
+// The groups that this node coordinates in one partition, and the write path for changing them. Changes are decided immediately, in
 // request order, against state that includes all pending writes. Each response waits until that state is committed.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -82,7 +82,7 @@ export class GroupHost {
     }
     if (response instanceof GroupError) {
       batch.rollBack()
-      // A deposed coordinator must not fence a member, or deny that a group exists.
+      // Confirm leadership before returning the error, because a deposed coordinator must not fence a member or report a group as missing.
       const error = (await this.coordinatorPartition.flushed(groupId)) || (await this.coordinatorPartition.confirm())
       return error === ErrorCode.NONE ? response : new GroupError(error)
     }
@@ -90,7 +90,7 @@ export class GroupHost {
     return error === ErrorCode.NONE ? response : new GroupError(error)
   }
 
-  /** A linearizable read of the group (law R9). `answer` must not keep references to state that changes. */
+  /** A linearizable read of the group (law R9). The result of `answer` must not reference mutable group state. */
   async read<Response>(
     groupId: string,
     answer: (group: Group | undefined) => Response | GroupError,

@@ -9,7 +9,7 @@ import { TransactionalOffsets } from './transactional-offsets.ts'
 
 export class GroupOffsetStore {
   readonly committed = new CommittedOffsets()
-  /** Exists only on the coordinator. Every replica has the other two stages. */
+  /** Offsets that are appended but not yet applied. Only the coordinator tracks these. */
   readonly inFlight = new InFlightOffsets()
   readonly #transactional = new TransactionalOffsets()
 
@@ -57,7 +57,10 @@ export class GroupOffsetStore {
     )
   }
 
-  /** Returns a test of whether the group's locally committed offset is ahead of one copied by a cluster link. */
+  /**
+   * Returns a predicate that is true if the offset committed in this cluster is ahead of the given offset, which a cluster link wants
+   * to copy.
+   */
   localAheadTest(group: string): (topic: string, partition: number, offset: number) => boolean {
     const local = new Map<string, number>()
     for (const { topic, partition, entry } of this.latest(group)) {

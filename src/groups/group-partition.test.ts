@@ -1,4 +1,4 @@
-// The values are what Java prints for "…".hashCode().
+// The expected values come from Java's `String.hashCode()`.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -18,7 +18,7 @@ export interface OffsetEntry {
   readonly commitTimestampMs: number
   /** -1 if the offset expires with its group. */
   readonly expireTimestampMs: number
-  /** The topic's id at commit time, which tells it from a recreated topic of the same name. The zero UUID if unknown. */
+  /** The topic's id at commit time, which distinguishes the topic from a recreated one of the same name. The zero UUID if unknown. */
   readonly topicId: string
 }
 

@@ -40,7 +40,7 @@ export interface Group {
   readonly memberCount: number
   /** Increases with each rebalance. For a classic group, this is the generation. */
   readonly epoch: number
-  /** Whether DeleteGroups may delete it. */
+  /** Whether the group has no members, so that DeleteGroups may delete it. */
   readonly isEmpty: boolean
   /** Whether the group is deleted automatically once it has no offsets. */
   readonly isExpirable: boolean
@@ -57,7 +57,10 @@ export interface Group {
   /** When the offset's retention period began, in Unix milliseconds; undefined while it may be in use (KIP-211). */
   unusedSinceMs(offset: CommittedEntry): number | undefined
 
-  /** Runs first in DeleteGroups, which writes the tombstones only if this returns NONE and the group is still empty. Must not reject. */
+  /**
+   * Called by DeleteGroups before it writes the tombstones. The deletion proceeds only if this resolves with NONE and the group is
+   * still empty. Must not reject.
+   */
   prepareDeletion?(): Promise<ErrorCode>
   /** The tombstones that delete the group, excluding those for its offsets. */
   tombstones(): OffsetsTopicRecord[]

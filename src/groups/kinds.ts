@@ -1,4 +1,4 @@
-// The types of group, besides classic ones, whose records this build reads.
+// The non-classic group types that this build supports.
 
 import { CONSUMER_GROUP_KIND } from './consumer/consumer-group.ts'
 import type { GroupKind } from './heartbeat/heartbeat-group.ts'

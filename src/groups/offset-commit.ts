@@ -49,9 +49,9 @@ export async function commitGroupOffsets(
 }
 
 /**
- * Whether metadata must be refreshed before the commit. A client may know a new topic before this node does, and clients treat a
- * rejection as final. Without a controller, this node may also have missed that a topic was recreated, and would drop the new offsets
- * when it finds out.
+ * Whether metadata must be refreshed before the commit. That is the case if a partition is unknown, because the client may have newer
+ * metadata and would treat a rejection as final. It is also the case without a controller, because this node may have missed that a
+ * topic was recreated, and would later drop the new offsets.
  */
 export function needsMetadataCatchUp(
   { topics }: Pick<OffsetCommitRequest, 'topics'>,
@@ -72,7 +72,10 @@ export async function catchUpForCommit(metadata: GroupMetadataPort): Promise<boo
   return (await metadata.caughtUp()) || hadController
 }
 
-/** Checks topics in the same event loop turn as the append, so a concurrent topic deletion either rejects an offset or deletes it. */
+/**
+ * Validates the offsets and appends the valid ones in the same event loop turn. So if a topic is deleted concurrently, its offset is
+ * either rejected here or removed by the deletion.
+ */
 export async function appendOffsets(
   request: OffsetCommitRequest,
   context: GroupRequestContext,
@@ -125,9 +128,9 @@ export async function appendOffsets(
 }
 
 /**
- * Returns the leader epoch to store, or -1 if it may come from another cluster and would mislead a consumer. A consumer finds no
- * leader while the partition's epoch is below the committed one. It also treats an epoch that ends before the offset as a truncation,
- * and rewinds (KIP-320). Without an epoch it trusts the offset.
+ * Returns the leader epoch to store with the offset, or -1 if the epoch may come from another cluster. A foreign epoch misleads
+ * consumers: they find no leader while the partition's epoch is lower, and they rewind if the epoch ends before the offset (KIP-320).
+ * Without an epoch, consumers trust the offset.
  */
 function epochOf(
   topic: string,
@@ -137,10 +140,11 @@ function epochOf(
 ): number {
   const current = metadata.leaderEpoch(topic, partitionIndex) ?? NO_EPOCH
   if (epoch < 0 || epoch > current) return NO_EPOCH
-  // These are safe: a member read from this cluster, the current epoch has no end, and epoch 0 ends at the log end
-  // (`EpochTable.faultEndMs`).
+  // Keep the epoch where it can't cause a false truncation: a group member got it from this cluster, the current epoch has not ended,
+  // and epoch 0 is reported as ending at the log end (`EpochTable.endOf`).
   if (isOfMember || epoch === current || epoch === 0) return epoch
-  // Tools that copy offsets between clusters commit without a generation, as do consumers that use `assign()`.
+  // The commit has no generation, so it may come from a tool that copies offsets between clusters, or from a consumer that uses
+  // `assign()`. Keep the epoch only if the local log agrees with it.
   const endOffset = metadata.endOfEpoch(topic, partitionIndex, epoch)
   return endOffset !== undefined && committedOffset <= endOffset ? epoch : NO_EPOCH
 }

@@ -15,7 +15,6 @@ test('offsets of an empty group are deleted individually and durably', async () 
   assert.equal(await later.fetchOne(), -1)
   assert.equal((await later.list()).groups.length, 1)
   assert.equal(await later.deleteOffsets({ t: [1] }), 't-1 NONE')
-  // Nothing is left of the group.
   assert.equal((await later.list()).groups.length, 0)
   assert.equal(await later.deleteOffsets({ t: [1] }), 'GROUP_ID_NOT_FOUND')
 })

@@ -15,7 +15,7 @@ export async function deleteOffsets(
   const known = topics.every(({ name, partitions }) =>
     partitions.every(({ partitionIndex }) => isKnown(name, partitionIndex)),
   )
-  // Clients may have heard of a new topic before this node has.
+  // Refresh the metadata first, because the client may know a new topic before this node does.
   if (!known) await metadata.caughtUp()
   const { coordinatorPartition: offsetsPartition, errorCode } = routeOf()
   if (offsetsPartition === undefined) return { errorCode, topics: [] }

@@ -81,7 +81,6 @@ class History {
     this.#waiting.push(
       answer.then((error) => {
         if (error === ErrorCode.NONE) asked.told = 'done'
-        // Nothing was appended for these.
         else if (error === ErrorCode.GROUP_ID_NOT_FOUND) asked.told = 'refused'
       }),
     )

@@ -110,7 +110,8 @@ export class OffsetsPartition {
     if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
     const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
     const { settled, ended } = this.#partition.append(records, transaction && { transaction })
-    // Wait for the write to end, not for the request's timeout: a late commit must still find its group, and be covered by a deletion.
+    // Clean up when the write ends, which may be after the request times out. Until then the commit can still succeed, so its group
+    // must exist and deletions must see its offsets.
     void ended.then(() => {
       remove()
       classic.releaseIfUnused(groupId)
@@ -147,7 +148,7 @@ export class OffsetsPartition {
     const offsets = Array.from(this.offsets.latest(groupId), (key) => offsetTombstone(groupId, key))
     const records = [...offsets, ...group.tombstones()]
     const { accepted, settled } = this.#partition.append(records, { key: groupId })
-    // The group can be removed right away, because later requests follow the tombstones in the log.
+    // Remove the group without waiting for the commit, because any later request's records come after the tombstones in the log.
     if (accepted) this.host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
     return settled
   }

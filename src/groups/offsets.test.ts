@@ -307,7 +307,6 @@ test('an offset with a different topic id is not treated as stale until the meta
   rig.log.lead()
   await rig.time.settle()
   assert.equal(await rig.fetchOne(), `error ${ErrorCode.NOT_COORDINATOR}`)
-  // The mismatch was caused by this node's stale metadata.
   rig.metadataCaughtUp = () => {
     rig.recreated.delete('t')
     return Promise.resolve(true)
@@ -353,7 +352,6 @@ test('a coordinator with stale metadata does not treat unknown topics as deleted
   const left = async () => (await lagging.fetch({ groupId: 'g', topics: null }, 7)).topics.map(({ name }) => name)
   await rig.time.settle()
   assert.deepEqual(await left(), ['t'])
-  // The catch-up fails, so the coordinator retries.
   answers.shift()?.(false)
   await rig.time.advance(1_000)
   assert.equal(answers.length, 1)

@@ -30,6 +30,6 @@ test('OffsetFetch returns a retriable error when the node does not know the offs
   const rig = new GroupRig()
   rig.coordinator.close()
   for (const error of await answers(rig)) assert.ok(EXPECTED.includes(error), error)
-  // OffsetCommit clients do expect this error.
+  // Unlike for OffsetFetch, clients handle COORDINATOR_NOT_AVAILABLE for OffsetCommit.
   assert.equal(await rig.commitOne(5), ErrorCode.COORDINATOR_NOT_AVAILABLE)
 })

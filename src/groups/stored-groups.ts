@@ -58,7 +58,10 @@ export class StoredGroups {
     return this.#groups
   }
 
-  /** A value replaces a group of another type, whose tombstones compaction may have removed. A tombstone affects only its own type. */
+  /**
+   * Applies a committed record. A non-null record replaces a group of another type, because compaction may have removed that group's
+   * tombstones. A tombstone affects only a group of its own type.
+   */
   apply(record: GroupMetadataRecord | KeyedRecord): void {
     const { group } = record
     const known = this.#groups.get(group)

@@ -1,6 +1,6 @@
-// The offsets that open transactions have written to a coordinator partition. They take effect when a commit marker arrives. The
-// later record wins, not the later marker, because compaction keeps the later record. A pending offset is therefore dropped as soon
-// as a later record for its key takes effect.
+// The offsets that open transactions have written to a coordinator partition. They take effect when a commit marker arrives. If two
+// writes have the same key, the later record wins regardless of marker order, because compaction keeps the later record. A pending
+// offset is therefore dropped as soon as a later record for its key takes effect.
 
 import type { CommittedEntry } from './committed-offsets.ts'
 import type { OffsetRecord } from './group-records.ts'
@@ -27,7 +27,10 @@ export class TransactionalOffsets {
     this.#producers.set(producerId, (this.#producers.get(producerId) ?? new Set()).add(pending))
   }
 
-  /** Drops all pending offsets for the key of a non-transactional commit or a tombstone, which follows them in the log. */
+  /**
+   * Drops the pending transactional offsets for the record's key, because this later non-transactional commit or tombstone overrides
+   * them.
+   */
   supersede(record: OffsetRecord): void {
     for (const pending of this.#of(record)) this.#remove(pending)
   }

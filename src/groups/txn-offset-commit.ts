@@ -17,7 +17,7 @@ import { appendOffsets, catchUpForCommit, needsMetadataCatchUp, offsetCommitErro
 
 export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
 
-/** The transactional side of `__consumer_offsets`. */
+/** What TxnOffsetCommit needs to add a partition of `__consumer_offsets` to a transaction and append to it. */
 export interface OffsetsTransactionPort {
   /** Undefined if the partition is not open on this node. */
   appenderOf(partition: number): TransactionalAppender | undefined
@@ -25,7 +25,10 @@ export interface OffsetsTransactionPort {
 }
 
 const ABORTABLE_SINCE = 4
-/** Before transaction version 2 (KIP-890), the client adds the partition with AddOffsetsToTxn, and that is only verified here. */
+/**
+ * The first TxnOffsetCommit version that adds the partition to the transaction implicitly (KIP-890). With earlier versions the client
+ * sends AddOffsetsToTxn, and the broker only verifies that.
+ */
 const IMPLICIT_JOIN_SINCE = 5
 export const TXN_OFFSET_TOPIC_IDS_SINCE = 6
 
@@ -87,7 +90,8 @@ async function appendInTransaction(
   const append: ReplicatedLog['append'] = (batch, options) => {
     const result = appender.appendForCoordinator(batch, { ...options, join })
     if (result.kind !== 'refused') return result
-    // The other errors are retriable, but their codes are valid only for Produce.
+    // Report every error but fencing as COORDINATOR_NOT_AVAILABLE. Those errors are retriable, but their codes are valid only in
+    // Produce responses.
     const isFenced = result.error === ErrorCode.INVALID_PRODUCER_EPOCH
     refusal = isFenced ? result.error : ErrorCode.COORDINATOR_NOT_AVAILABLE
     return { kind: 'rejected', reason: 'fenced-epoch' }

@@ -13,7 +13,10 @@ type Choice = Pick<LinkOptions, 'includesTopic' | 'selection'>
 export class LinkCompletion {
   readonly #choice: Choice
   #isComplete = false
-  /** True if earlier links selected other topics, so the promoted topics are theirs. Cleared once this link has a linked topic. */
+  /**
+   * True if this link selects different topics than earlier links did. Topics that those links promoted then do not make this link
+   * complete.
+   */
   #isNewChoice: boolean | undefined
 
   constructor(choice: Choice) {
@@ -24,7 +27,7 @@ export class LinkCompletion {
     return this.#isComplete
   }
 
-  /** Updates the state from the destination's link metadata. Returns `coversAllCoordinatorPartitions`. */
+  /** Updates the state from the destination's link metadata. Returns whether the link is complete. */
   note({ topics, reports }: LinkStates, sourceClusterId: string): boolean {
     const { includesTopic, selection = '' } = this.#choice
     const own = topics.filter((link) => link.sourceClusterId === sourceClusterId && includesTopic(link.name))

@@ -13,7 +13,7 @@ interface Part {
   problems: readonly LinkProblem[]
   /** Why the last round ended early. */
   failure: string | undefined
-  /** When the source was last read for a completed copy, apart from the items in `problems`. */
+  /** When the source was read for the last completed round. Everything except `problems` was copied as of then. */
   copied: { readonly monotonicMs: number; readonly text: string } | undefined
 }
 

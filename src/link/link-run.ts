@@ -168,18 +168,19 @@ export class LinkRun {
 
   async #storeProblems(leaseMs: number): Promise<void> {
     const { clusterId, isStandingBy } = this.#discovery
-    // A process that has taken over has the current problems. After a failover, the last report must keep showing what was missing.
+    // Do not overwrite the stored report while another process owns the topics, or after a failover, when it must keep showing what
+    // was missing.
     if (clusterId === undefined || isStandingBy || this.completion.isComplete) return
     if (this.level.has(Level.LINK_REPORTS)) await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
   }
 
   /**
-   * A committed offset may imply output in other partitions, so it waits for the records that were acknowledged before it was read.
-   * If the lag is too high it is copied anyway, since a group without any offset would skip or repeat far more after a failover.
+   * Copies group offsets, after waiting for the records acknowledged before the offsets were read, which may include the consumers'
+   * output. The wait is bounded, because having no offsets would be worse after a failover.
    */
   async #copyOffsets(): Promise<void> {
     const { source } = this.#options
-    // Snapshot the partitions first: a generation claimed later must not write these offsets over its predecessor's newer ones.
+    // Capture the partitions before reading offsets, so that a topic taken over later does not get offsets older than those it already has.
     const { partitions } = this.copier
     if (partitions.length === 0) return
     this.problems.expect('group')
@@ -215,7 +216,7 @@ export class LinkRun {
     if (unlisted !== undefined) this.#fail('list all groups', 'group', unlisted)
   }
 
-  /** If a coordinator did not list its groups, adds those that were known before to `unreadable`. */
+  /** If a coordinator failed to list its groups, adds previously seen groups that are now missing to `unreadable`. */
   #noteUnread(committed: readonly GroupCommittedOffsets[], unreadable: Map<string, string>, unlisted: unknown): void {
     const linked = committed.filter(({ topics }) => topics.some(({ name }) => this.copier.topics.has(name)))
     const read = new Set(committed.map(({ group }) => group))
@@ -227,7 +228,7 @@ export class LinkRun {
     this.#unreadableGroups = unreadable
   }
 
-  /** Failures are reported as problems of `kind`. No failure to copy group offsets ends the link, since the records matter more. */
+  /** Runs `round` in a loop, reporting failures as problems of `kind`. Cluster errors while copying group offsets never stop the link. */
   #repeat(task: string, round: () => Promise<void>, kind?: LinkProblemKind): void {
     const isRetried = kind === 'group' ? isOperatingError : isTransient
     const loop = async (): Promise<void> => {

@@ -82,7 +82,7 @@ async function drainAndRelease(
     const { sourceClusterId } = linked[0]!
     const problems = summarizeLinkProblems(drain.problems).map((one) => ({ sourceClusterId, ...one }))
     const released = await releaseTopics(options.destination, linked)
-    // Check for late writes, because only the source could fence its producers and the link never writes to it.
+    // Check the source once more, because the link cannot stop its producers, and they may have written during the promotion.
     const late = await changes().catch((error: unknown) => {
       const reason = messageOfError(error)
       options.log.warn('the topics are promoted, but the source could not be checked for late writes', { reason })

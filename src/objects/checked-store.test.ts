@@ -33,7 +33,7 @@ function withWorld(body: (world: World) => Promise<void>): Promise<void> {
   return simulation.settle(openObjectStore(configs, env).then((store) => body({ s3, store: store!, env, simulation })))
 }
 
-/** Ranges come with the right headers and the wrong bytes. */
+/** Makes range requests return correct headers but wrong bytes. */
 function garbleRanges({ server }: SimS3): void {
   const own = server.answer.bind(server)
   server.answer = (request) => {

@@ -33,7 +33,7 @@ export class CheckedStore implements ObjectStore {
   readonly #options: CheckedStoreOptions
   readonly #store: ObjectStore
   readonly #prefix: string
-  /** The same for every attempt, so that failed attempts leave one object at most. */
+  /** The probe object. Every attempt uses the same name, so that failed attempts leave at most one object behind. */
   readonly #probe: { readonly name: string; readonly bytes: Uint8Array }
   /** Undefined until the first attempt, and after one that failed. */
   #checking: Promise<readonly string[]> | undefined
@@ -93,7 +93,7 @@ export class CheckedStore implements ObjectStore {
 
   async #tryProbe(): Promise<readonly string[]> {
     const { name, bytes } = this.#probe
-    // Listings may lag, so the check does not expect the probe in one.
+    // This only tests that listing works and finds stale probes. The new probe is never expected in a listing, because listings may lag.
     const { objects } = await this.#store.list(this.#prefix)
     const oldMs = this.#options.env.clock.nowMs() - STALE_PROBE_AGE_MS
     const left = objects.filter((one) => one.modifiedMs < oldMs && PROBE_ID.test(one.name.slice(this.#prefix.length)))

@@ -24,9 +24,9 @@ export async function listDirectory(disk: Disk, wanted: ListQuery): Promise<Obje
 async function* walk(disk: Disk, wanted: ListQuery, below: string): AsyncIterable<ListedObject> {
   const { root, prefix, after } = wanted
   const entries = await disk.list(`${root}/${below}`.replace(/\/$/, '')).catch(noneIfGone)
-  // The trailing slash makes a directory sort where the names of its objects do.
+  // Append a slash to directory names before sorting, so that each directory sorts where the full names of its objects would.
   const names = entries
-    // Skips entries such as .unfinished and lost+found, which only root may read.
+    // Skip entries that are not valid object names, such as `.unfinished` and the root-only `lost+found`.
     .filter(({ name }) => isObjectName(name))
     .map(({ name, kind }) => `${below}${name}${kind === 'directory' ? '/' : ''}`)
     .toSorted((a, b) => (a < b ? -1 : 1))
@@ -38,7 +38,7 @@ async function* walk(disk: Disk, wanted: ListQuery, below: string): AsyncIterabl
     } else if (name.startsWith(prefix) && name > after) {
       const path = `${root}/${name}`
       const [found, modifiedMs] = [await disk.stat(path), await disk.modifiedMs(path)]
-      // It may have been deleted meanwhile.
+      // Skip a file that was deleted after the directory was listed.
       if (found !== undefined && modifiedMs !== undefined) {
         yield { name, bytes: found.bytes, modifiedMs: Math.floor(modifiedMs) }
       }

@@ -126,7 +126,7 @@ export class DirectoryStore implements ObjectStore {
         after,
         pageObjects: this.#pageObjects,
       })
-      // If the file system was unmounted meanwhile, the listing is incomplete.
+      // Check the root again, because an unmount during the listing would have left it incomplete.
       await this.#checkRoot()
       const aheadMs = this.#aheadMs
       return { objects: objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs })), more }
@@ -149,7 +149,7 @@ export class DirectoryStore implements ObjectStore {
     const directories = parentsOf(name).map((parent) => `${this.#root}${parent}`)
     for (let tries = 1; ; tries++) {
       try {
-        // Missing parents are created too, and the root must never be one of them: it would be on the disk below the mount point.
+        // Check the root first. If the file system is unmounted, `makeDirectory` would recreate the root on the local disk.
         await this.#checkRoot()
         await this.#disk.makeDirectory(directories[0]!)
         await this.#disk.rename(unfinished, `${this.#root}/${name}`)
@@ -203,7 +203,7 @@ export class DirectoryStore implements ObjectStore {
     this.#aheadMs = Math.abs(aheadMs) < CLOCK_SKEW_TOLERANCE_MS ? 0 : aheadMs
     const directory = `${this.#root}/${UNFINISHED}`
     for (const { name, kind } of await this.#disk.list(directory)) {
-      // An NFS client renames a deleted file that is still open to .nfs…, and removes it itself.
+      // Skip dot files: an NFS client renames a deleted file that is still open to `.nfs…`, and later removes that file itself.
       if (kind !== 'file' || name.startsWith('.')) continue
       const path = `${directory}/${name}`
       const modifiedMs = (await this.#disk.modifiedMs(path)) ?? Infinity
@@ -229,7 +229,7 @@ export class DirectoryStore implements ObjectStore {
     try {
       return await work()
     } catch (error) {
-      // Reading the body from a disk may fail too, but that is not a store error.
+      // Only errors for paths under the root are store errors. Others come from reading the body, and are rethrown unchanged.
       if (!(error instanceof DiskError) || !`${error.path}/`.startsWith(`${this.#root}/`)) throw error
       if (error.code === 'ENOENT') await this.#checkRoot()
       const advice = error.code === 'EACCES' ? PERMISSIONS_ADVICE : ''

@@ -6,7 +6,7 @@ import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/regi
 import type { Clock } from '../env/env.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
-/** Every node creates this, so that the metrics are registered before it has a store. */
+/** The object store's request metrics. Every node registers them, even before it has an object store. */
 export class ObjectStoreMetrics {
   readonly requests: LabelledInstruments<Counter>
   readonly bytes: LabelledInstruments<Counter>

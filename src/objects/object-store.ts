@@ -46,7 +46,7 @@ export interface ObjectList {
 export interface ListedObject {
   readonly name: string
   readonly bytes: number
-  /** Modification time, adjusted to this machine's clock if the store's differs, so that the age is the local time minus this. */
+  /** Modification time, converted to this machine's clock, so that the object's age can be computed from the local time. */
   readonly modifiedMs: number
 }
 

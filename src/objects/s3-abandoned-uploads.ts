@@ -5,7 +5,7 @@ import { parseS3Time } from './iso-time.ts'
 import type { S3Client } from './s3-client.ts'
 import { xmlElementText, xmlElements } from './s3-xml.ts'
 
-/** Far longer than an upload takes. Aborting a live one loses nothing: its put fails, and is repeated. */
+/** The age at which an upload counts as abandoned. Aborting a live upload by mistake is safe, because its put fails and is retried. */
 const AGE_MS_MIN = 24 * 3_600_000
 const LIST_BYTES_MAX = 4 * 1024 * 1024
 /** Listing pages per sweep. The next sweep handles the rest. */
@@ -34,7 +34,7 @@ export async function abortAbandonedUploads(client: S3Client, folder: string): P
       const [key = '', uploadId] = [xmlElementText(upload, 'Key'), xmlElementText(upload, 'UploadId')]
       const name = key.slice(root.length)
       const isOld = (parseS3Time(xmlElementText(upload, 'Initiated')) ?? Infinity) <= nowMs - AGE_MS_MIN
-      // Without an upload id, the DELETE would remove the object of that name.
+      // Skip an entry without an upload id, because the DELETE would then remove the object itself.
       if (!isOld || !uploadId || !key.startsWith(prefix) || !isObjectName(name)) continue
       const doing = `abort the multipart upload of ${name}`
       const outcome = await client.trySend({ doing, method: 'DELETE', name, query: { uploadId } })

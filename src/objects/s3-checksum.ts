@@ -7,7 +7,7 @@ import { readBodyRange } from './object-body.ts'
 import { type ByteRange, type ObjectBody, BODY_READ_BYTES_MAX } from './object-store.ts'
 import type { S3Options } from './s3-options.ts'
 
-/** User metadata of an object that was written in one request. A reader of the whole object compares it. */
+/** The metadata header with the CRC32C of an object written in one request. Reads of the whole object verify it. */
 export const CRC_HEADER = 'x-amz-meta-crc32c'
 
 export interface S3Checksum {
@@ -37,7 +37,7 @@ export function crc32cText(crc: number): string {
   return bytes.toString('base64')
 }
 
-/** Yields the range piece by piece, so that at most one piece is in memory. */
+/** Yields the range in chunks, reading at most `BODY_READ_BYTES_MAX` into memory at a time. */
 export async function* chunksOf(body: ObjectBody, range: ByteRange): AsyncIterable<Uint8Array> {
   for (let from = range.from; from < range.to; from += BODY_READ_BYTES_MAX) {
     yield* await readBodyRange(body, { from, to: Math.min(from + BODY_READ_BYTES_MAX, range.to) })

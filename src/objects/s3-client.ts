@@ -25,7 +25,7 @@ export interface S3Request {
   readonly body?: string | OutgoingBody
   readonly range?: ByteRange
   readonly bytesMax?: number
-  /** The root element of a successful response, which must be there from its opening to its closing tag. */
+  /** The XML root element that a successful response must contain, including its closing tag. */
   readonly result?: string
   /** Validates a success response further. Returns a clause that describes the defect, if any; the request is then retried. */
   readonly defectOf?: (answer: OutgoingAnswer) => Promise<string | undefined> | string | undefined
@@ -38,13 +38,13 @@ export interface S3Request {
 export type S3Env = Pick<Env, 'clock' | 'timers' | 'random' | 'outgoingHttp'>
 
 const IDLE_TIMEOUT_MS = 15_000
-/** No upload is given more time than its bytes take at 256 kbit/s. */
+/** The slowest upload rate (256 kbit/s) that timeouts allow for. */
 const UPLOAD_BYTES_PER_MS_MIN = 32
 const ERROR_BYTES_MAX = 64 * 1024
 const TRIES_MAX = 8
 /** Clock differences below this are ignored, because the Date header has whole seconds and a response takes time to arrive. */
 const CLOCK_SKEW_TOLERANCE_MS = 10_000
-/** No retry starts after this time, except within the first `TRIES_MIN` attempts, since one lost response may use up most of it. */
+/** No retry starts after this time, but `TRIES_MIN` attempts are always made, because one lost response can use up most of the time. */
 const RETRY_DEADLINE_MS = 60_000
 const TRIES_MIN = 3
 const BACKOFF_MS = { soon: 100, slowly: 500 }
@@ -52,7 +52,7 @@ const BACKOFF_MS_MAX = 20_000
 /** Uploads of at least this size send `Expect: 100-continue`, so that the store can reject them before the body is sent. */
 const EXPECT_CONTINUE_BYTES_MIN = 1024 * 1024
 
-/** Content-Range decides, not the status alone: `rclone serve s3` sends a range with status 200. */
+/** Whether the response holds the whole object. Also checks Content-Range, because `rclone serve s3` sends ranges with status 200. */
 export const isWholeObject = ({ status, headers }: OutgoingAnswer): boolean =>
   status === 200 && headers['content-range'] === undefined
 
@@ -67,8 +67,8 @@ export class S3Client {
   /** How far the store's clock is ahead of ours. Stays 0 until the store rejects a request for clock skew. */
   #skewMs = 0
   /**
-   * How long the store may seem silent during an upload. Socket buffers and proxies hide the progress of megabytes, so this doubles
-   * whenever an upload times out, until a large one is quick again.
+   * The idle timeout for uploads. Socket buffers and proxies can hide megabytes of progress, so the timeout doubles whenever an
+   * upload times out. It is reset when a large upload completes quickly.
    */
   #uploadIdleTimeoutMs = IDLE_TIMEOUT_MS
 
@@ -160,11 +160,14 @@ export class S3Client {
     }
   }
 
-  /** S3 may send status 200 before it knows the outcome, and then an error, a part of the result, or nothing. */
+  /**
+   * Returns the failure in a response, if any. Checks the body too, because S3 may send status 200 followed by an error or a partial
+   * result.
+   */
   async #failureOf(answer: OutgoingAnswer, request: S3Request): Promise<S3Failure | undefined> {
     const { doing, method, name, result } = request
     const { status } = answer
-    // An object's content is arbitrary and may look like an S3 error.
+    // Do not look for an error document in an object's content, which is arbitrary and might resemble one.
     const isObject = method === 'GET' && name !== undefined
     const xml = isObject ? '' : new TextDecoder().decode(answer.body)
     if (status < 200 || status >= 300 || xmlRootName(xml) === 'Error') {

@@ -52,7 +52,7 @@ export class S3Deletion {
     const refused = xmlElements(new TextDecoder().decode(outcome.body), 'Error')
     const keys = new Set(refused.map((error) => xmlElementText(error, 'Key')))
     const left = names.filter((name) => keys.has(`${prefix}${name}`))
-    // An error that names none of the keys may be about any of them.
+    // If an error does not match any requested key, retry all keys, because it is unknown which one failed.
     return left.length < keys.size ? names : left
   }
 

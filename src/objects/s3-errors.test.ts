@@ -124,7 +124,7 @@ test('a response that is not S3 XML does no harm', () => {
   )
   assert.equal(told.message, 'read a: New&#x110000;&constructor;A (status 400)')
   assert.deepEqual(xmlElements('<A>1</A><A>2</A><A>3', 'A'), ['1', '2'])
-  // Scanning to the end for each unclosed tag would take an hour.
+  // Must run in linear time: a quadratic scan of these unclosed tags would take an hour.
   assert.deepEqual(xmlElements('<Contents>'.repeat(1_600_000), 'Contents'), [])
 })
 

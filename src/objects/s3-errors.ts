@@ -11,7 +11,7 @@ export interface S3Failure {
   /** S3's error code, a network error code, or `BAD_RESPONSE`. */
   readonly reason: string
   readonly error: ObjectStoreError
-  /** `at-once`: the client can correct the cause. `slowly`: the store asks for fewer requests. */
+  /** When to retry. `at-once`: the client has a fix, such as a clock correction. `slowly`: the store is throttling requests. */
   readonly retry: 'never' | 'at-once' | 'soon' | 'slowly'
   /** From Retry-After. */
   readonly afterMs?: number | undefined
@@ -130,7 +130,7 @@ export function sanitizeServerText(text: string): string {
 
 /** Derives an error code for a response that has none, such as every response to HEAD. */
 function reasonOf(status: number, method: string, text: string): string {
-  // A bare 404 to a GET may come from a load balancer without a backend. Callers act on `not-found`, so it requires S3's own error code.
+  // A bare 404 means a missing object only for HEAD and DELETE. For a GET it may come from a load balancer without a backend.
   if (status === 404 && text === '' && (method === 'HEAD' || method === 'DELETE')) return 'NoSuchKey'
   if (status === 403) return 'AccessDenied'
   if (status === 416) return 'InvalidRange'

@@ -50,7 +50,7 @@ export async function fetchS3KeysFromUrl(
       const { status, body } = await env.outgoingHttp.send({ url: at, ...bounds, ...more })
       const text = new TextDecoder().decode(body)
       if (status === 200 && text.trim() !== '') return text
-      // An error body may echo the request's token, and any other body may contain credentials.
+      // Quote only error bodies, with the request's tokens removed. Any other body may contain credentials.
       const said = status >= 400 ? `: ${sanitizeServerText(withoutTokens(text, more.headers))}` : ' and no credentials'
       throw new ObjectStoreError('unavailable', `${setting}: ${at} responded with status ${status}${said}`)
     } catch (error) {
@@ -88,7 +88,7 @@ function parseCredentialsResponse(text: string): ExpiringS3Keys | undefined {
     const { AccessKeyId: accessKeyId, SecretAccessKey: secretAccessKey, Token: token } = told
     if (typeof accessKeyId !== 'string' || typeof secretAccessKey !== 'string') return undefined
     if (accessKeyId === '' || secretAccessKey === '') return undefined
-    // EC2 says in the body whether it succeeded.
+    // The EC2 metadata service reports failure in the body's `Code` field.
     if ((told['Code'] ?? 'Success') !== 'Success') return undefined
     const expires = told['Expiration']
     return {

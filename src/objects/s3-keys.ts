@@ -55,7 +55,7 @@ export class RefreshingKeySource implements KeySource {
   }
 
   async renew(refused: S3Keys): Promise<boolean> {
-    // A file that was read while it was rewritten may have had the right key id and half a secret.
+    // Compare all fields, not only the key id: a file read in the middle of a rewrite may have had the right id but a truncated secret.
     const isNew = (): boolean => JSON.stringify(this.#known?.keys) !== JSON.stringify(refused)
     if (!isNew() && this.#clock.monotonicMs() >= this.#readAtMs + PAUSE_MS) await this.#readOnce()
     return isNew()

@@ -35,7 +35,7 @@ export class S3Listing {
     for (;;) {
       const page = await this.#page(token === undefined ? query : { ...query, 'continuation-token': token }).catch(
         (error: unknown) => {
-          // The token may have expired.
+          // Forget the continuation token if the request was refused, because the token may have expired.
           if (error instanceof ObjectStoreError && error.code === 'refused') this.#tokens.delete(place)
           throw error
         },
@@ -77,7 +77,7 @@ export class S3Listing {
       },
     })
     assert(page !== undefined, 'an accepted listing was parsed')
-    // Without a token, the store took the request for ListObjects version 1, and would return the same page for ever.
+    // A truncated page without a continuation token means that the store supports only ListObjects v1, and would repeat this page for ever.
     if (page.next === '') {
       const { endpoint } = this.#client.options
       throw new ObjectStoreError('refused', `list objects: ${endpoint} does not support ListObjectsV2`)

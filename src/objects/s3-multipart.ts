@@ -71,14 +71,14 @@ async function complete(
     result: 'CompleteMultipartUploadResult',
   })
   if ('status' in outcome) return
-  // An earlier attempt may have succeeded, and its response was lost: then the upload is gone and the object exists.
+  // Check whether the object exists before failing, because an earlier attempt may have completed the upload but lost its response.
   if (outcome.error.code !== 'unavailable') throw outcome.error
   if ((await headObject(client, name, doing))?.bytes !== bytes) throw outcome.error
 }
 
 function uploadIdOf({ body }: OutgoingAnswer): string {
   const xml = new TextDecoder().decode(body)
-  // `rclone serve s3` uses the second name.
+  // `rclone serve s3` names the root element `InitiateMultipartUpload`, without `Result`.
   const roots = ['InitiateMultipartUploadResult', 'InitiateMultipartUpload']
   return roots.some((root) => isCompleteXmlDocument(xml, root)) ? (xmlElementText(xml, 'UploadId') ?? '') : ''
 }

@@ -36,7 +36,7 @@ export async function getObject(client: S3Client, name: string): Promise<Uint8Ar
     defectOf: async (answer) => {
       const actual = crc32cText(crc32c(answer.body))
       if (answer.headers[CRC_HEADER] === actual) return undefined
-      // Only the object's size tells a truncated response from an object that is damaged or has no checksum.
+      // The checksum is missing or wrong. Compare sizes to tell a truncated response, which is retried, from a damaged object.
       const head = await existingHead(client, name, doing)
       if (head.bytes !== answer.body.length) {
         return `it has ${answer.body.length} of the object's ${head.bytes} bytes`
@@ -68,7 +68,7 @@ export async function getObjectRange(client: S3Client, name: string, range: Byte
   throw outcome.error
 }
 
-/** A part may be shorter than the range only where the object ends. */
+/** Validates a range response, which may be shorter than requested only at the end of the object. Returns the defect, if any. */
 function defectOfPart({ headers, body }: OutgoingAnswer, range: ByteRange): string | undefined {
   const told = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(headers['content-range'] ?? '')
   const [from, last, total = 0] = (told ?? []).slice(1).map(Number)
@@ -80,7 +80,7 @@ function defectOfPart({ headers, body }: OutgoingAnswer, range: ByteRange): stri
   )
 }
 
-/** HTTP lets a server ignore Range and send the whole object. The HTTP port has then cut the range out of it. */
+/** Validates a response from a server that ignored Range. The HTTP client has already cut the range out of the whole object. */
 function defectOfWhole(answer: OutgoingAnswer, { from, to }: ByteRange, { bytes }: ObjectHead): string | undefined {
   const expected = Math.max(0, Math.min(to, bytes) - from)
   if (lengthOf(answer) === bytes && answer.body.length === expected) return undefined
@@ -90,7 +90,7 @@ function defectOfWhole(answer: OutgoingAnswer, { from, to }: ByteRange, { bytes 
 async function existingHead(client: S3Client, name: string, doing: string): Promise<ObjectHead> {
   const head = await headObject(client, name, doing)
   if (head !== undefined) return head
-  // It may just have been deleted. If so, the next attempt gets NoSuchKey.
+  // The object may just have been deleted. Report a retriable error; the next attempt then gets NoSuchKey.
   throw new ObjectStoreError('unavailable', `${doing}: GET finds the object, but HEAD does not`)
 }
 

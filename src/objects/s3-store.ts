@@ -54,12 +54,12 @@ export class S3Store implements ObjectStore {
       name,
       headers: { ...headers, ...sum.headers, [CRC_HEADER]: sum.crc32c },
       body: { bytes: body.bytes, pieces: () => chunksOf(body, range) },
-      // Confirm with a HEAD, because a PutObject response has no body and any proxy in between could have sent it.
+      // Confirm the write with a HEAD request, because an empty success response might come from a proxy rather than the store.
       defectOf: () => this.#defectOfStored(name, { bytes: body.bytes, crc32c: sum.crc32c }),
     })
   }
 
-  /** Returns undefined if the store holds the object as written, or else the defect. Callers rely on this to delete their own copy. */
+  /** Checks that the store holds the object as written, because callers then delete their local data. Returns the mismatch, if any. */
   async #defectOfStored(
     name: string,
     written: { readonly bytes: number; readonly crc32c?: string },

@@ -47,7 +47,7 @@ export function isCompleteXmlDocument(xml: string, root: string): boolean {
   return lastTag === `</${root}>` || (xmlRootName(lastTag) === root && lastTag.endsWith('/>'))
 }
 
-/** Reads a complete ListBucketResult, or says what is wrong with it. Nothing is guessed: callers delete objects by their age. */
+/** Parses a ListBucketResult, or returns its defect. Incomplete entries are rejected, because callers delete objects by their age. */
 export function readListPage(xml: string, prefix: string): S3ListPage | { readonly defect: string } {
   const objects: ListedObject[] = []
   for (const content of xmlElements(xml, 'Contents')) {

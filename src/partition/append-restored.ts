@@ -51,14 +51,14 @@ export function appendRestored(target: ProduceTarget & CopyTarget, { records, at
   if (target.formatLevel() < Level.WIDE_TIMESTAMPS && hasWideTimestamps(batches)) {
     return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_TIMESTAMP_MESSAGE)
   }
-  // `chronik restore` also does this, for nodes of version 0.2.0, but the 0.2.0 command itself does not.
+  // Shift the producer ids into a range that no live producer uses. `chronik restore` does this too, but its 0.2.0 version did not.
   retireProducerIds(batches)
   return appendCopied(target, batches)
 }
 
-/** Appends batches of another log, which the caller has checked. */
+/** Appends batches copied from a backup or a linked cluster. The caller must have validated them. */
 export function appendCopied(target: CopyTarget, copied: Uint8Array): ProduceResult {
-  // Followers of older versions cannot journal a header with a wide timestamp.
+  // Below this feature level, clamp maximum timestamps to ±2^53, because followers on older versions cannot journal larger ones.
   const batches = target.formatLevel() < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))

@@ -43,9 +43,9 @@ export function barrierErrorCode(outcome: CommitOutcome): ErrorCode {
 
 /** The error code for an exception from a log read. Other exceptions are rethrown. */
 export function storeErrorCode(error: unknown): ErrorCode {
-  // Clients retry this error. Unreachable data must never be reported as nonexistent.
+  // Return a retriable error, because data in an unreachable object store must never be reported as nonexistent.
   if (error instanceof ObjectStoreError) return ErrorCode.KAFKA_STORAGE_ERROR
-  // A copied batch whose records can't be decoded.
+  // A restored or linked batch may contain records that cannot be decoded.
   if (error instanceof BadBatchError) return ErrorCode.CORRUPT_MESSAGE
   if (!(error instanceof StoreError)) throw error
   switch (error.code) {

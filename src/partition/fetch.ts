@@ -88,14 +88,20 @@ export function readForFetch(
   return isBeyond(log, request) ? fetchBeyondLogEnd(records, request) : readWithin(records, request)
 }
 
-/** A follower without a leader would never get new records, and only a leader may declare an offset out of range (law R9). */
+/**
+ * Whether this follower may serve the fetch. It must know a leader, or it would get no new records, and the offset must be in its
+ * log, because only a leader may report an offset as out of range (law R9).
+ */
 function followerServes(log: ReadableLog, request: FetchRequest): boolean {
   if (request.allowsFollower !== true) return false
   if (log.role.kind !== 'follower' || log.role.leader === undefined) return false
   return request.fetchOffset >= log.logStart && !isBeyond(log, request)
 }
 
-/** A follower's log may differ from the leader's above the high watermark, so only the leader reports a divergence. */
+/**
+ * Serves a fetch on a follower. A diverging client is sent to the leader, because a follower's uncommitted records may be the wrong
+ * ones.
+ */
 function readAsFollower(
   records: FetchableRecords,
   request: FetchRequest,
@@ -118,7 +124,7 @@ function readWithin(
   }
   // An offset between the high watermark and the log end has no data yet, so the client waits.
   if (fetchOffset >= log.highWatermark) {
-    // Not an error: until a new leader commits its epoch, the high watermark may lag behind what clients have already read.
+    // Return an empty result, not an error: a new leader's high watermark may briefly be below offsets that clients have already read.
     return answer(records, undefined)
   }
   if (request.maxBytes <= 0 && !request.minOneBatch) return answer(records, undefined)
@@ -217,7 +223,7 @@ function answerWith(
   return readAhead(records, request, next)
 }
 
-/** No record is left at the requested offset, so return the next records that exist. */
+/** Skips ahead to the next existing records, for a read that found none at the requested offset. */
 async function readAhead(
   records: FetchableRecords,
   request: BoundedRequest,
@@ -285,7 +291,10 @@ function withinBounds(stored: StoredBytes, request: FetchRequest): StoredBytes |
   return undefined
 }
 
-/** OFFSET_OUT_OF_RANGE makes clients reset, so only a leader that has committed its epoch may return it (law R9). */
+/**
+ * Returns OFFSET_OUT_OF_RANGE only on a leader that has committed its epoch, because that error makes clients reset their offset (law
+ * R9).
+ */
 function outOfRange(log: ReadableLog): ErrorCode {
   return log.role.kind === 'leader' && log.role.established
     ? ErrorCode.OFFSET_OUT_OF_RANGE

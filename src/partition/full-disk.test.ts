@@ -30,7 +30,7 @@ class Bucket implements RemoteLog {
 }
 
 test('a full disk accepts records again once local copies of tiered segments are deleted', async () => {
-  // At each of these sizes, a failing writeback uses up the last free space, which the snapshot needs.
+  // With each of these disk sizes, a failed segment write uses up the free space that the producer snapshot needs.
   for (const freeBytes of [100_000, 108_000, 140_000, 176_000]) await fillAndMakeRoom(freeBytes)
 })
 

@@ -19,7 +19,10 @@ export interface LinkedWrite {
   readonly at: number
   /** The source's log start offset. This log adopts it, up to its own end offset. */
   readonly logStart: number
-  /** Complete, contiguous batches, which the callee takes ownership of. Null queries the log end, and seals the log during promotion. */
+  /**
+   * Complete, contiguous batches; the callee takes ownership. Null only queries the log end, or during promotion aborts open
+   * transactions.
+   */
   readonly records: Uint8Array | null
 }
 
@@ -27,7 +30,7 @@ export interface LinkedResult {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly logStart: number
-  /** The committed log end offset. No earlier generation will append after it. */
+  /** The committed log end offset. A link process of an earlier generation can no longer append after it. */
   readonly end: number
 }
 
@@ -61,7 +64,7 @@ export class LinkedLog {
     if (link()?.phase === LinkPhase.linked) {
       return { ...refused, error: ErrorCode.POLICY_VIOLATION, message: linkedTopicMessage(topic) }
     }
-    // Retriable, because the promotion may have finished without this node knowing yet.
+    // Return a retriable error, because the promotion may already have finished even though this node's metadata does not show it yet.
     const error = ErrorCode.NOT_ENOUGH_REPLICAS
     if (records !== null && records.length >= BATCH_HEADER_BYTES) producers.judge.onRejected(records, error)
     const message = `topic ${topic} is being promoted; if "chronik link promote" or "chronik link failover" was interrupted, run it again`
@@ -69,8 +72,8 @@ export class LinkedLog {
   }
 
   /**
-   * Call before checking a batch against the producer state. A local producer may have the same id as a copied batch, and its own
-   * batches would then be acknowledged as duplicates.
+   * After promotion, drops the state of the source cluster's producers. Call this before any sequence check, or a local producer with
+   * the same id could have its batches acknowledged as duplicates.
    */
   forgetCopiedProducers(): void {
     const { link, index, log, producers } = this.#options
@@ -122,13 +125,13 @@ export class LinkedLog {
     const { log, link, producers } = this.#options
     const { kind, epoch } = log.role
     if (kind !== 'leader') return ErrorCode.NOT_LEADER_OR_FOLLOWER
-    // Metadata that is older than the election could admit a generation that the previous leader had fenced.
+    // Refresh metadata in each new leader epoch, or this node could accept a link generation that the previous leader had fenced.
     if (this.#syncedEpoch !== epoch || write.generation > (link()?.generation ?? -1)) {
       if (!(await catchUp())) return ErrorCode.REQUEST_TIMED_OUT
       this.#syncedEpoch = epoch
     }
     if (!producers.isLoaded) await producers.settled()
-    // Without an append to commit, a replaced leader would report a stale log end (law R9).
+    // If nothing will be appended, confirm leadership explicitly, or a deposed leader could report a stale log end (law R9).
     const appends = write.records !== null && write.at === log.logEnd.offset
     return appends ? ErrorCode.NONE : barrierErrorCode(await log.readBarrier())
   }
@@ -143,8 +146,8 @@ export class LinkedLog {
   }
 
   /**
-   * Offsets that the source deleted before they were copied may have held the markers of transactions that are open here, and those would
-   * hold back the last stable offset for ever. They are aborted inside the gap, which the log start is about to pass.
+   * If `records` begins with a filler for offsets that the source has deleted, puts abort markers for the open transactions into that
+   * gap. Their real markers may have been deleted, and without any the last stable offset would never advance.
    */
   #withMissedMarkers(records: Uint8Array, logStart: number): Uint8Array {
     const { logEnd, role } = this.#options.log

@@ -135,7 +135,7 @@ async function largest(records: SearchableRecords, request: ListOffsetRequest): 
   )
 }
 
-/** A match is valid whoever leads. A miss needs confirmed leadership, because a newer leader may have matching records. */
+/** Looks up an offset by timestamp. A miss is reported only after confirming leadership, because a newer leader may have a match. */
 async function byTimestamp(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const search = async (end: Offset): Promise<ListOffsetResult> =>
@@ -168,7 +168,7 @@ interface Hit {
 /** The first record at or after `timestampMs`, by the records' own timestamps. */
 async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, end: Offset): Promise<Hit | undefined> {
   const { log } = records
-  // The log may have been replaced by a snapshot during a search.
+  // Cap the range at the current high watermark, because a snapshot install may have reset the log since `end` was determined.
   const below = asOffset(Math.min(end, log.highWatermark))
   if (below <= log.logStart) return undefined
   let from = await seekTimestampLocalOrRemote(records, timestampMs, below)
@@ -188,7 +188,10 @@ async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, e
   return undefined
 }
 
-/** Transaction markers count, as in Kafka. Among records with old timestamps, skipping them could mean scanning the whole log. */
+/**
+ * Finds the first record at or after `timestampMs`. Transaction markers match too, as in Kafka; skipping them could mean a full log
+ * scan.
+ */
 function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit | undefined {
   for (const at of header.batchPositionsIn(bytes)) {
     if (header.maxTimestampAt(bytes, at) < timestampMs) continue
@@ -207,7 +210,7 @@ function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit 
 async function findMaxTimestamp(records: SearchableRecords, end: Offset): Promise<Hit | undefined> {
   const { log, older } = records
   const olderMs = log.localStart > log.logStart ? ((await older?.maxTimestampMs()) ?? -1) : -1
-  // No record has this timestamp or a later one.
+  // `none` is the search's exclusive upper bound: no record has this timestamp or a later one.
   let none = log.segments().reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), olderMs) + 1
   let best: Hit | undefined
   for (let step = 1; best === undefined; step *= 2) {
@@ -217,7 +220,7 @@ async function findMaxTimestamp(records: SearchableRecords, end: Offset): Promis
     if (best === undefined) none = timestampMs
   }
   while (best.timestampMs + 1 < none) {
-    // The sum of two timestamps may not be a safe integer.
+    // Compute the midpoint from the difference, because the sum of two timestamps may not be a safe integer.
     const timestampMs = best.timestampMs + Math.ceil((none - best.timestampMs - 1) / 2)
     const hit = await firstAtOrAfter(records, timestampMs, end)
     if (hit === undefined) none = timestampMs

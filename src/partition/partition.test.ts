@@ -75,7 +75,7 @@ test('min.insync.replicas is capped at the number of replicas', async () => {
   assert.equal(refusal(partition, batchOf(['b'])), ErrorCode.NOT_ENOUGH_REPLICAS)
   const both = partition.produce({ ...request(batchOf(['b'])), inSyncReplicas: 2 })
   assert.ok(both.kind === 'accepted')
-  // Two replicas are a majority of two, so the commit alone is enough.
+  // With two replicas a majority is both of them, so no acknowledgements are needed beyond the commit.
   assert.equal(both.voters, undefined)
 })
 

@@ -127,7 +127,7 @@ export class Partition {
     this.#compactor = new Compactor(log, { clock, log: logger }, formatLevel, {
       get cleanableEnd() {
         const end = stable.lastStableOffset
-        // A follower may lack the marker of a transaction that the producer state knows to have ended.
+        // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
         return end === undefined ? end : asOffset(Math.min(end, index.firstOpenOffset ?? end))
       },
       abortedIn: (from, to) => stable.abortedIn(from, to),
@@ -238,7 +238,7 @@ export class Partition {
   async deleteRecords(offset: number): Promise<{ readonly error: ErrorCode; readonly logStart: number }> {
     const refused = checkLeader(this.log.role, -1)
     if (refused !== ErrorCode.NONE) return { error: refused, logStart: -1 }
-    // The high watermark of a new or deposed leader may lie below acknowledged records.
+    // Confirm leadership first, because the high watermark of a new or deposed leader may be below acknowledged records.
     const unconfirmed = await this.confirmLeadership()
     if (unconfirmed !== ErrorCode.NONE) return { error: unconfirmed, logStart: -1 }
     const to = offset === -1 ? this.log.highWatermark : asOffset(offset)
@@ -247,7 +247,8 @@ export class Partition {
     const policy = this.config['cleanup.policy']
     const isCompacted = policy.includes('compact') && !policy.includes('delete')
     const isKept = isCompacted && (to <= this.log.logStart || to > this.log.localStart)
-    // A restore may set the log start, to match the original.
+    // Linked topics always reject DeleteRecords. A restore may use it even on a compacted topic, to reproduce the original log start
+    // offset.
     if (this.linked.isLinked || (isKept && !this.isRestoring)) {
       return { error: ErrorCode.POLICY_VIOLATION, logStart: -1 }
     }
@@ -281,7 +282,7 @@ export class Partition {
     this.#retention.trackUntimedSegments()
     const isReleased = await this.#release(() => this.#retention.localRetentionEnd(this.config))
     if (!this.#closed && this.#retention.isRollDue(this.config)) this.log.roll()
-    // A restore or a link sets the log start itself. Tiered segments still leave the disk.
+    // Skip `retention.*` during a restore or link, which sets the log start offset itself. Local retention has already been applied above.
     if (this.isReadOnly) return isReleased
     const { role } = this.log
     const { config } = this
@@ -293,10 +294,10 @@ export class Partition {
       throw error
     })
     if (start === undefined || this.#closed || this.log.role !== role) return isReleased
-    // If the producer snapshot cannot be saved (on a completely full disk), each replica retries before its log start moves.
+    // Continue even if the producer snapshot cannot be saved (full disk), because each replica retries that before moving its log start.
     await this.producers.ensureSnapshotCovers(start)
     if (this.#closed || this.log.role !== role) return isReleased
-    // Reading the object store and writing the snapshot take time, during which an operator may have raised the retention.
+    // Delete nothing if the retention configs changed during the waits above, because an operator may have raised them.
     if (this.isRestoring || !isSameRetention(config, this.config)) return isReleased
     await this.log.advanceLogStart(start)
     return true
@@ -317,7 +318,7 @@ export class Partition {
 
   /** Frees space on a full disk by deleting some local segments that are also in tiered storage. */
   async freeDiskSpace(): Promise<void> {
-    // If tiering has been disabled, local segments must stay, because the log start follows the local log start.
+    // Delete nothing if tiering has been disabled, because the log start offset would then advance past the deleted local segments.
     await this.#release(() => (this.isTiered ? this.#retention.diskFullReleaseEnd() : undefined))
   }
 
@@ -360,7 +361,7 @@ export class Partition {
     this.#abortedIndex.close()
     this.producers.close()
     this.#stopObserving()
-    // During shutdown the log briefly outlives the partition. Block its log start, because producer state is no longer saved (law R10).
+    // Keep the log start from moving while the log outlives this partition, because no producer snapshot could be saved first (law R10).
     this.log.observe({ beforeLogStart: () => new Promise<void>(() => {}) })
     this.#wake()
   }

@@ -112,7 +112,7 @@ export function appendProduced(target: ProduceTarget, request: ProduceRequest, n
   return result
 }
 
-/** The Java producer splits a multi-record batch that was too large, and resends the pieces with the original sequences. */
+/** Whether the producer will retry this rejected batch as smaller ones. The Java producer does so, keeping the original sequences. */
 function willBeSplit(error: ErrorCode, records: Uint8Array): boolean {
   return error === ErrorCode.MESSAGE_TOO_LARGE && lastOffsetDeltaAt(records, 0) > 0
 }
@@ -214,7 +214,7 @@ function checkProducer(
 ): ProduceResult | undefined {
   const { producers } = target
   if (producerIdAt(records, 0) < 0) return undefined
-  // The client refreshes its metadata and retries.
+  // NOT_LEADER_OR_FOLLOWER makes the client refresh its metadata and retry, which gives the producer state time to load.
   if (!producers.isLoaded) {
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'producer state is still being loaded')
   }
@@ -239,7 +239,7 @@ function checkProducer(
         end: endOfBatch(check.original),
         voters,
       }
-    // Once the oldest cached batch is committed, so is everything before it.
+    // The original's offset is no longer cached, so wait for the commit of the oldest cached batch, which comes after it.
     case 'old-duplicate':
       return { kind: 'accepted', baseOffset: undefined, logAppendTimeMs: -1, end: endOfBatch(check.oldest), voters }
     default:
@@ -247,7 +247,7 @@ function checkProducer(
   }
 }
 
-/** Returns an error if the batch does not belong to the transaction that its producer has open or needs; otherwise undefined. */
+/** Rejects a transactional batch that may not enter its transaction, and a non-transactional batch whose producer has one open. */
 function checkTransaction(
   { producers, transactions }: ProduceTarget,
   records: Uint8Array,

@@ -1,6 +1,6 @@
-// Makes every fetch response start with a record that is new to the consumer. A compacted or trimmed log has empty batches, and
-// batches that have lost their last records. Clients skip these if more follows, but on a response with nothing else some fail and
-// others refetch for ever. They never had to handle this, because Kafka's cleaner removes empty batches.
+// Ensures that every fetch response starts with a record that is new to the consumer. A compacted or trimmed log has empty batches,
+// and batches that have lost their last records. Some clients fail or refetch for ever if a response contains only such batches, a
+// case that they do not meet with Kafka, whose cleaner removes empty batches.
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
@@ -37,7 +37,7 @@ export async function findRecordAhead(records: LocalAndRemoteLog, from: Offset, 
     next = stored.next
     stored.release?.()
     if (base !== undefined) return asOffset(Math.max(base, from))
-    // The log ends here because it was truncated or reset, and its high watermark is stale.
+    // An empty read means that the log was truncated or reset and `end()` is stale, so stop searching.
     if (stored.bytes === 0) break
   }
   return end()
@@ -56,7 +56,7 @@ function hasRecordFrom(bytes: Uint8Array, at: number, from: Offset): boolean {
     return false
   } catch (error) {
     if (!(error instanceof BadBatchError)) throw error
-    // A copied batch that can't be decoded is served as it is, as Kafka does.
+    // A restored or linked batch that cannot be decoded is served unchanged, as Kafka would serve it.
     return true
   }
 }

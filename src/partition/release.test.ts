@@ -67,7 +67,7 @@ test('only sealed, committed segments are deleted locally, given the feature lev
 
   const again = await opened(world)
   assert.deepEqual([again.log.logStart, again.log.localStart, again.log.highWatermark], [0, 3, 4])
-  // Its retry is recognised although the record is no longer local.
+  // A retry of the first batch is still detected as a duplicate, although that batch is no longer on local disk.
   assert.equal(produced(again.partition, batchOf(['0'], producer(0))).baseOffset, 0)
   assert.equal(produced(again.partition, batchOf(['4'], producer(4))).baseOffset, 4)
 })

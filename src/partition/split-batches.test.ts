@@ -20,7 +20,7 @@ const large = 'x'.repeat(100)
 
 test('batches after an oversized first batch wait for its split pieces', () => {
   const { send } = producer()
-  // Both were sent before the first response.
+  // Both batches are sent before the producer sees the first response.
   assert.equal(send([large, large], 0), ErrorCode.MESSAGE_TOO_LARGE)
   const followed = send(['y'], 2)
   assert.deepEqual([send([large], 0), send([large], 1)], [ErrorCode.NONE, ErrorCode.NONE])

@@ -32,7 +32,7 @@ export async function readFromRemoteLog(
   try {
     return await older.read({ ...request, below })
   } catch (error) {
-    // Only the log defines the log start offset, so data that the object store lacks is not out of range.
+    // Report data missing from the object store as `not-local`, not as out of range, because only the log defines the log start offset.
     if (!(error instanceof StoreError) || error.code !== 'offset-out-of-range') throw error
     throw new StoreError('not-local', error.message)
   }

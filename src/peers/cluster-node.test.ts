@@ -84,7 +84,7 @@ class Member {
     })
   }
 
-  /** Returns `isLeaderEligible`, `takesReplicas` and `mayLead` for the node. */
+  /** Returns the results of `isLeaderEligible`, `takesReplicas` and `mayLead` for `node`, in that order. */
   says(node: typeof ONE): boolean[] {
     const { cluster } = this
     return [cluster.isLeaderEligible(node), cluster.takesReplicas(node), cluster.mayLead(node)]
@@ -231,7 +231,7 @@ test('R6: all frames from a replaced directory are ignored, except formation mes
   assert.deepEqual(formation.missing, [])
 })
 
-/** A formation that only receives messages and never forms a cluster. */
+/** Creates a `Formation` that only receives messages and never forms a cluster. */
 function formationOf({ cluster, env, store }: Member): Formation {
   const { timers, log } = env
   const { directoryId, presentId, replacedDirectories } = store

@@ -67,9 +67,9 @@ export interface ClusterHandlers extends Pick<
   onDrain(peer: NodeId): void
   /** Handles a frame of a kind that `ClusterNode` does not handle. `reader` is past the kind byte. Returns false if the kind is unknown. */
   onFrame(from: NodeIdentity, kind: number, reader: Reader): boolean
-  /** Law R8: whether this node may campaign. */
+  /** Called when this node becomes able or unable to start elections (law R8). */
   onFit(fit: boolean): void
-  /** Law R8: this node should transfer its leaderships. Called repeatedly for as long as that holds. */
+  /** Called repeatedly while this node should transfer its leaderships to other nodes (law R8). */
   onHandOver(): void
 }
 
@@ -94,7 +94,7 @@ export class ClusterNode {
   #onClient: ((from: NodeId, connection: Connection) => void) | undefined
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
-  /** A standalone node needs nothing more. A node with peers must then call `join`. */
+  /** A standalone node is ready once constructed. A node with peers must also call `join`. */
   constructor({ env, nodeId, store, peers, levels }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
@@ -212,7 +212,7 @@ export class ClusterNode {
     return this.#peers
   }
 
-  /** A node that is no longer listed goes down, and frames to it are refused from then on. */
+  /** Replaces the peer list. A peer that is no longer listed is marked as down, and frames to that peer are refused. */
   setPeers(peers: readonly PeerAddress[]): void {
     this.#peers = peers.map(({ nodeId }) => nodeId)
     this.#liveness?.setPeers(this.#peers)
@@ -287,13 +287,16 @@ export class ClusterNode {
     this.#onClient = onClient
   }
 
-  /** Connects to another node as a Kafka client. Fails with NetError, with code NOT_TAKEN if the peer's build does not support it. */
+  /**
+   * Connects to another node as a Kafka client. Fails with NetError, with `NOT_TAKEN` if the peer's build does not
+   * support that.
+   */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     assert(this.#transport !== undefined, 'a node by itself has no other to connect to')
     return this.#transport.connectClient(to, timeoutMs)
   }
 
-  /** Sets the handler of membership connections; until then they are closed at once. */
+  /** Sets the handler for connections that carry membership requests. Without a handler, such connections are closed at once. */
   setMemberRequestHandler(handler: (from: NodeIdentity, connection: Connection) => void): void {
     this.#onMemberRequest = handler
   }
@@ -332,8 +335,8 @@ export class ClusterNode {
   }
 
   /**
-   * True if the node is up and has reported that its new replicas are not suspect (law R5). A group in which too many voters start as
-   * suspects never elects a leader.
+   * True if the node is up and has reported that it cannot have lost acknowledged data (law R5). Otherwise its new replicas start as
+   * suspect, and a group with too many suspect voters never elects a leader.
    */
   takesReplicas(node: NodeId): boolean {
     return node === this.nodeId ? !this.store.suspect : this.#diskHealth?.isPeerTrusted(node) === true
@@ -353,7 +356,7 @@ export class ClusterNode {
     this.#diskHealth?.leave()
   }
 
-  /** Reverts `leave` because the node is still needed, so it may lead again. Peers still count it as leaving in their stop order. */
+  /** Cancels `leave`, so that this node may lead again. Its peers still treat it as stopping when they decide which node stops first. */
   stay(): void {
     this.#diskHealth?.stay()
   }
@@ -388,7 +391,10 @@ export class ClusterNode {
     }
   }
 
-  /** Law R6: returns false for a directory that has been replaced, or a replacement that this node has not accepted. */
+  /**
+   * Returns false if the peer runs on a data directory that has been replaced, or on a replacement that this node has not accepted
+   * yet (law R6).
+   */
   #isCurrentDirectory({ directoryId }: NodeIdentity): boolean {
     return this.store.replacedDirectories.current(originalDirectoryId(directoryId)) === directoryId
   }

@@ -29,7 +29,7 @@ export type RpcResponseOf<Rpc> = Rpc extends RpcDefinition<infer _, infer Respon
 
 export class MalformedRpcError extends CallError {}
 
-/** The first release has the RPCs up to this one, and reports no `lastCall`. */
+/** The highest RPC number that the first release supports. Assumed for that release, which does not report `lastCall`. */
 const LAST_CALL_OF_FIRST_RELEASE = CallMethod.ACCEPT_NEW_DISK
 
 export class RpcDefinition<Request, Response> {
@@ -50,7 +50,10 @@ export class RpcDefinition<Request, Response> {
     this.response = response
   }
 
-  /** False for a peer whose build is not known yet. A node may restart as an older build, whatever level is active. */
+  /**
+   * Whether the peer's build supports this RPC; false if the build is unknown. The active feature level is not enough to tell,
+   * because a node may restart with an older build.
+   */
   isSupportedBy(build: PeerBuild | undefined): boolean {
     if (build === undefined) return false
     return this.id <= Math.max(build.lastCall, LAST_CALL_OF_FIRST_RELEASE) && this.since <= build.levels.max

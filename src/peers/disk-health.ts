@@ -8,7 +8,7 @@ import type { Clock, Timer, Timers } from '../env/env.ts'
 
 const PROBE_MS = 250
 const STALLED_MS = 1_000
-/** A stalled disk that responds after all is merely slow, so its stall timeout doubles each time, up to this limit. */
+/** The upper limit of the stall timeout, which doubles each time a stalled disk turns out to be merely slow. */
 const STALLED_MS_MAX = 2_000
 /** After a stall, a disk is considered healthy again once it has been responsive for this long. */
 const STEADY_MS = 5_000
@@ -31,7 +31,7 @@ export interface DiskHealthOptions {
   readonly flush: () => Promise<void>
   /** Whether appends are rejected for lack of disk space. */
   readonly isFull: () => boolean
-  /** Law R5: whether every replica that this node creates starts as a suspect. */
+  /** True if this node may have lost acknowledged data, so that its new replicas start as suspect (law R5). */
   readonly isSuspect: () => boolean
   /** Called when this node's `fit` changes. */
   readonly onChanged: (fit: boolean) => void
@@ -44,7 +44,7 @@ export class DiskHealth {
   readonly #options: DiskHealthOptions
   readonly #unfitPeers = new Set<NodeId>()
   readonly #fullPeers = new Set<NodeId>()
-  /** Peers that have reported that their new replicas are not suspect. */
+  /** Peers that have reported that they cannot have lost acknowledged data. */
   readonly #trustedPeers = new Set<NodeId>()
   #probing: Timer | undefined
   #probedMs = 0
@@ -87,7 +87,10 @@ export class DiskHealth {
     return !this.#unfitPeers.has(peer)
   }
 
-  /** False until the peer has reported that it is not suspect, since a suspect's replica may never become usable. */
+  /**
+   * True once the peer has reported that it cannot have lost acknowledged data. Until then, a new replica on that peer might never
+   * become usable.
+   */
   isPeerTrusted(peer: NodeId): boolean {
     return this.#trustedPeers.has(peer)
   }
@@ -149,7 +152,7 @@ export class DiskHealth {
     if (this.#waitedMs === undefined) {
       this.#waitedMs = 0
       this.#flushedMs = nowMs
-      // No error handling is needed, because a failed sync ends the process in the code that writes.
+      // No rejection handler is needed: if a sync fails, the writing code terminates the process.
       void flush().then(() => {
         this.#waitedMs = undefined
         this.#recordLatency(clock.monotonicMs() - this.#flushedMs)

@@ -163,7 +163,7 @@ test('a replacement disk asks all peers, and takes over once they have recorded 
   )
   await node.hear(2, { replaced: ['d1+1.new'] })
   assert.deepEqual(node.places, [])
-  // It takes over only once, whatever arrives meanwhile.
+  // Further statuses must not trigger a second takeover.
   const last = { replaced: ['d1+1.new'] }
   await Promise.all([node.hear(3, last), node.hear(3, last)])
   assert.deepEqual(node.places, [['d1+1.new', ['d1+1.new', 'd1+1.new']]])

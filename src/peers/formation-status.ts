@@ -10,15 +10,18 @@ export interface FormationStatus {
   readonly version: number
   /** The sender's peer list, as a canonical string. */
   readonly peers: string
-  /** The sender has lost its data, or cannot rule that out yet, so no new cluster may be formed with it. */
+  /** True if the sender has lost its data, or cannot rule that out yet. No new cluster may be formed with such a node. */
   readonly lost: boolean
   /** The sender's cluster, or null if its directory is empty. */
   readonly formed: { readonly clusterId: string; readonly voters: readonly (readonly [number, string])[] } | null
-  /** The sender belongs to a cluster, and all of its replicas that can recover are intact (law R5). */
+  /** True if the sender belongs to a cluster and none of its replicas is still recovering lost data (law R5). */
   readonly whole: boolean
   /** The replacement directories that the sender has durably recorded. */
   readonly replaced: readonly string[]
-  /** The id under which the sender's new directory asks to replace a lost one. Peers record it before the sender adopts it. */
+  /**
+   * Set if the sender's empty directory asks to replace a lost one: the directory id that it will adopt once its peers have recorded
+   * that id.
+   */
   readonly asks: string | null
   /** From `Level.MEMBERSHIP` on: the current members, whereas `formed` lists the founders. */
   readonly members?: MemberList

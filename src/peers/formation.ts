@@ -41,7 +41,7 @@ export interface FormationOptions {
   readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'presentId'>
   /** The nodes that found the cluster, this node included. */
   readonly peers: readonly PeerAddress[]
-  /** Once the table has a member list, that list replaces `peers`, and this node never founds a cluster. */
+  /** If this table holds a member list, the list overrides `peers`, and this node never founds a new cluster. */
   readonly membership?: Pick<MemberTable, 'list' | 'clusterId' | 'merge'>
   /** No cluster is founded with this node until the delay is over. */
   readonly delay?: FoundingDelay
@@ -52,7 +52,7 @@ export interface FormationOptions {
   /** The permanently lost directory that this one is to replace, as named by an operator. */
   readonly lostDirectory?: string | undefined
   readonly store: Pick<Store, 'replacedDirectories' | 'takePlace'>
-  /** Whether all of this node's replicas that can recover are intact (law R5). */
+  /** True if none of this node's replicas is still recovering lost data (law R5). */
   readonly isWhole: () => boolean
   /** Called when this directory turns out to have been replaced by another. */
   readonly onReplaced: (by: string) => void
@@ -79,7 +79,7 @@ export class Formation {
   /** The id under which this directory asks to replace a lost one. */
   #replacementId: string | undefined
   #waitsFor: string | undefined
-  /** True if `#waitsFor` is about the lack of an intact majority. */
+  /** True if the reason in `#waitsFor` is that too few nodes have intact data. */
   #lacksMajority = false
   #lossAccepted = false
 
@@ -123,7 +123,7 @@ export class Formation {
     this.#options.delay?.onRefused(failure, remote)
   }
 
-  /** True while this node still listens for an existing cluster, or has heard of one that its directory does not belong to. */
+  /** True if this node must not found a cluster: the founding delay is still running, or the node has learned of an existing cluster. */
   get #isFoundingBlocked(): boolean {
     const { delay, membership } = this.#options
     if (this.clusterId !== undefined) return false
@@ -136,7 +136,10 @@ export class Formation {
     for (const node of to) this.#sendStatus(node)
   }
 
-  /** Used instead of `run` by a standalone node that has opened a Raft listener, whose cluster id is only in the metadata. */
+  /**
+   * Sets the cluster directly, instead of `run`. For a standalone node that opens a Raft listener, because such a node stores its
+   * cluster id only in the metadata.
+   */
   setFormed(cluster: FormedCluster): void {
     this.#formed = cluster
   }
@@ -241,7 +244,7 @@ export class Formation {
     return this.#waitsFor
   }
 
-  /** True if a replacement disk is waiting because too few nodes are intact to be sure of having the lost disk's data. */
+  /** True if this replacement disk is waiting because too few nodes are intact to guarantee that the lost disk's data survives. */
   get lacksMajority(): boolean {
     return this.#lacksMajority
   }
@@ -386,7 +389,7 @@ export class Formation {
     this.#formed = cluster
     this.#timer?.cancel()
     this.#options.log.info('the cluster is formed', { event: 'node', cluster: cluster.clusterId })
-    // The other nodes are waiting for this status.
+    // Announce the new cluster at once, because the other nodes are waiting to join it.
     for (const nodeId of this.#others) this.#sendStatus(nodeId)
     const done = this.#done
     this.#settled()

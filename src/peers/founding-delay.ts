@@ -5,9 +5,15 @@
 import type { Clock } from '../env/env.ts'
 import type { HandshakeFailure } from './transport/handshake.ts'
 
-/** Members redial twice a second, and send their list of members within another second. */
+/**
+ * The delay for a single founder. Members of an existing cluster reconnect twice a second, and send their member list within another
+ * second.
+ */
 const SOLE_FOUNDER_MS = 2_000
-/** Shorter, because several founders are rarely all empty by accident, and every new cluster waits this long. */
+/**
+ * The delay for several founders. It is shorter, because they rarely all lose their data at once and every new cluster has to wait
+ * this long.
+ */
 const FOUNDERS_MS = 1_000
 /** The extra wait after a member's connection attempt. Longer than the pause between its attempts, even on a busy machine. */
 const AFTER_CALL_MS = 4_000
@@ -16,7 +22,10 @@ export class FoundingDelay {
   readonly #clock: Clock
   readonly #endMs: number
   #lastCall: { readonly atMs: number; readonly caller: string } | undefined
-  /** Set after a secret mismatch, because a different secret is how an operator separates a new cluster from an old one. */
+  /**
+   * Once set, connection attempts no longer extend the delay, because operators use a different secret to separate a new cluster from
+   * an old one.
+   */
   #callersHaveOtherSecret = false
 
   /** The delay starts now, so the Raft port must already be listening. */

@@ -5,7 +5,7 @@ export const FrameKind = {
   LIVENESS: 1,
   /** A message of one Raft group (`group-codec.ts`). */
   GROUP: 2,
-  /** The sender now hosts a replica for which it received messages too early. */
+  /** Announces that the sender has now opened its replica of a group whose earlier messages it could not handle. */
   GROUP_HERE: 3,
   /** An RPC request and its response (`rpc.ts`). */
   CALL: 4,

@@ -1,8 +1,8 @@
-// Decides the next step for a node that lost its disk and starts with an empty directory (laws R5, R6). It must not vote as if the
-// old directory had promised nothing, and the old directory must not vote alongside it if it reappears. So an operator names the lost
-// directory, and the new one replaces it, as a suspect, once every other node has durably recorded that the old one is invalid.
-// Recovery then proceeds as after journal damage: its replicas are empty suspects until the other nodes have confirmed what they
-// lost.
+// Decides the next step for a node that lost its disk and starts with an empty directory (laws R5, R6). The node must not vote as if
+// it had never voted before, and the old directory must not vote too if it reappears. So an operator names the lost directory, and
+// the new one replaces it once every other node has durably recorded that the old one is invalid. Recovery then proceeds as after
+// journal damage: the node's replicas start empty and suspect (they may have lost acknowledged data) until the other nodes have
+// confirmed what was lost.
 
 import type { NodeId } from '../base/brand.ts'
 import {
@@ -16,11 +16,14 @@ import type { FormationStatus } from './formation-status.ts'
 export type NewDiskStep =
   /** The replacement is not allowed. The message says why and what to do. */
   | { readonly kind: 'refused'; readonly why: string }
-  /** Wait until `why` no longer holds or, with `lacksMajority`, until an operator accepts possible data loss (decision 0023). */
+  /**
+   * Wait for the reason given in `why`. With `lacksMajority`, an operator can end the wait by accepting possible data loss (decision
+   * 0023).
+   */
   | { readonly kind: 'wait'; readonly why: string; readonly lacksMajority?: true }
-  /** Ask the peers to record the replacement under the id `as`. `why` names those that have not yet. */
+  /** Ask the peers to record the new directory under the id `as`. `why` names the peers that have not done so yet. */
   | { readonly kind: 'ask'; readonly as: string; readonly why: string }
-  /** All peers have recorded it. `known` lists the replacements that they know of. */
+  /** All peers have recorded the new directory. `known` lists all replacement directories that the peers know of. */
   | { readonly kind: 'accepted'; readonly as: string; readonly known: readonly string[] }
 
 export interface NewDiskView {
@@ -31,7 +34,7 @@ export interface NewDiskView {
   readonly voter: string
   /** The comma-separated value of `--lost-directory`, if it was given. */
   readonly lost: string | undefined
-  /** True if an operator has accepted the loss of data that no intact majority can confirm. */
+  /** True if an operator has accepted possible data loss, so that no majority of intact nodes is required. */
   readonly lossAccepted: boolean
   /** The latest status of each other node, or undefined if none has arrived. */
   readonly others: ReadonlyMap<NodeId, FormationStatus | undefined>

@@ -33,7 +33,7 @@ class Requester {
   })
 }
 
-/** One tagged field of two bytes, which older builds skip. */
+/** The encoded `lastCall` field: a tagged field of two bytes, which older builds skip. */
 const LAST_CALL = `010002${'0018'}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
@@ -50,7 +50,6 @@ test('a build reports its feature levels and its version', async () => {
   one.levels.peerUp(PEER)
   assert.equal(one.levels.of(PEER), undefined)
   await flushPromises()
-  // The clock reads 1,000.
   const knownSinceMs = 500
   assert.deepEqual(one.levels.of(PEER), {
     levels: { min: 1, max: 2 },

@@ -15,13 +15,13 @@ export interface NodeBuildInfo {
   readonly levels: FeatureLevelRange
   /** The Chronik version, for display. Null if the build does not report it. */
   readonly version: string | null
-  /** Since when that node has supported the highest of these levels, as far as is known, by this node's monotonic clock. */
+  /** The time, on this node's monotonic clock, since which the other node is known to have supported `levels.max`. */
   readonly knownSinceMs: number
   /** The highest RPC number that the build serves. 0 for builds that predate STOPPING, which do not report it. */
   readonly lastCall: number
 }
 
-/** The facts assumed for a build that lacks the BUILD RPC. */
+/** The build info assumed for a peer that lacks the BUILD RPC. */
 const WITHOUT_LEVELS = { levels: { min: Level.FIRST, max: Level.FIRST }, version: null, lastCall: 0 }
 
 const RPC_TIMEOUT_MS = 1_000

@@ -6,7 +6,7 @@ import { Reader } from '../protocol/reader.ts'
 import type { Field, DecodedValue, struct } from '../protocol/schema.ts'
 import { Writer } from '../protocol/writer.ts'
 
-/** The body of a response is decoded with its request as `context`. */
+/** The codec of an RPC request or response. When a response is decoded, its request is passed as `context`. */
 export interface RpcBody<Value, Context = void> {
   encode(value: Value): Uint8Array
   /** Throws if the bytes are malformed. */
@@ -26,7 +26,7 @@ export function structBody<const F extends readonly Field[]>(
 ): RpcBody<StructOf<F>, unknown> {
   const format = versioned({ name, versions: [0, version], flexibleSince: 0, fields })
   return {
-    // A struct can encode whatever it decodes, but the compiler cannot prove that for generic fields.
+    // The cast is safe because a struct can encode any value that it decodes. The compiler cannot prove that for generic fields.
     encode: (value) => encodeVersioned(format, version, value as never),
     decode: (bytes) => decodeVersioned(format, bytes, options).value,
   }
@@ -47,7 +47,7 @@ export function jsonBodyFor<Value, Request>(typeFor: (request: Request) => json.
   }
 }
 
-/** A fixed layout without a version. Bytes that `read` leaves are ignored. */
+/** A binary body with a fixed layout and no version. Trailing bytes that `read` does not consume are ignored. */
 export function binaryBody<Value>(
   read: (reader: Reader) => Value,
   write: (writer: Writer, value: Value) => void,
@@ -64,5 +64,5 @@ export function binaryBody<Value>(
 
 export const emptyBody: RpcBody<null, unknown> = { encode: () => new Uint8Array(0), decode: () => null }
 
-/** For a body that has a codec of its own. */
+/** Passes the bytes through unchanged, for callers that do their own encoding. */
 export const opaqueBody: RpcBody<Uint8Array, unknown> = { encode: (bytes) => bytes, decode: (bytes) => bytes }

@@ -110,7 +110,7 @@ test('a response from a node other than the callee is ignored', async () => {
   const pair = new Pair()
   pair.state = 'held'
   const call = pair.call('a')
-  // ANSWER, call 1, result "x".
+  // Builds the ANSWER frame of a successful call with id 1.
   const answer = (from: NodeId, text: string): void =>
     pair.one.receive(from, 5, new Reader(Buffer.from([0, 0, 0, 1, 0, text.charCodeAt(0)])))
   answer(asNodeId(3), 'x')
@@ -153,7 +153,7 @@ test('a response to one process is not delivered to its successor', async () => 
   await nextTurns(3)
   pair.restartOne()
   await failsWith(before, /closing/)
-  // Both processes number their calls from 1.
+  // The new process reuses call id 1, so the old response could be mistaken for this call's.
   const call = pair.call('of the process now')
   await nextTurns(3)
   answers[0]!(Buffer.from('before'))

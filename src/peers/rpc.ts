@@ -18,8 +18,8 @@ export class CallError extends Error {
 }
 
 /**
- * Whether the error means that the peer's build lacks the method. Only the error text tells, so that text is part of the protocol and
- * must never change.
+ * Whether the error means that the peer's build lacks the method. This is detected from the error text, so that text is part of the
+ * protocol and must never change.
  */
 export function isUnsupportedRpcError(error: unknown, method: number): boolean {
   return error instanceof CallError && error.message === noMethod(method)
@@ -81,7 +81,7 @@ export class Rpc implements RpcTransport {
     this.#handlers.set(method, kinds.set(kind, handler))
   }
 
-  /** Logs once per method and session, because callers retry. */
+  /** Logs a malformed message only once per method and session, because callers retry and would flood the log. */
   reportMalformed(peer: NodeId, method: number, error: CallError): void {
     const methods = this.#malformed.get(peer) ?? new Set()
     if (methods.has(method)) return
@@ -130,7 +130,10 @@ export class Rpc implements RpcTransport {
     }
   }
 
-  /** Called when the peer's connections have closed. Responses to its earlier calls are dropped, because a new process may connect next. */
+  /**
+   * Called when the peer's connections have closed. Responses to the peer's earlier calls are no longer sent, because a new process
+   * could mistake them for its own.
+   */
   sessionEnded(node: NodeId): void {
     this.#sessions.set(node, this.#sessionOf(node) + 1)
     this.#malformed.delete(node)

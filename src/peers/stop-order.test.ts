@@ -141,7 +141,7 @@ test("a process's report stays valid until a new process runs on that node", asy
   assert.deepEqual([nodes.order(1).isStopRequested(two), nodes.order(1).goesFirst(two)], [false, true])
   await nodes.told(1)
   assert.equal(nodes.order(1).goesFirst(two), false)
-  // Node 2 has seen node 1's turn, so it takes a later one.
+  // Node 2 already knows node 1's position in the shutdown order, so node 2 takes a later position.
   await nodes.told(2)
   assert.equal(nodes.order(1).goesFirst(two), false)
   assert.equal(nodes.order(2).goesFirst(one), true)
@@ -186,7 +186,7 @@ test('all nodes agree on one order, however their messages interleave', async ()
 })
 
 test('the wire format of the STOPPING RPC is stable', async () => {
-  // The sender reaches node 2.
+  // The encoded `reaches` field, listing node 2.
   const reaches = '0100' + '05' + '02' + '00000002'
   const [one, two] = [asNodeId(1), asNodeId(2)]
   const sent: string[] = []

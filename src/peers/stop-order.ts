@@ -17,9 +17,9 @@ const stopBody = structBody(
   [
     /** The sender's position in the shutdown order, or 0 if it has not been told to stop. */
     field('turn', int64),
-    /** True if the sender has decided to leave, so that it goes first whatever its turn. */
+    /** True if the sender has committed to stopping, in which case it stops first regardless of `turn`. */
     field('leaves', bool),
-    /** The peers that the sender can reach. It has already reported what it knows about their replicas. */
+    /** The peers that the sender can reach. The sender has already reported what it knows about those peers' replicas. */
     field('reaches', array(int32), { tag: 0, default: [] }),
   ],
   { newerAs: 'last' },
@@ -45,8 +45,8 @@ const TURNS_PER_MACHINE = 2 ** 8
 const TURNS_PER_ROUND = 2 ** 28
 
 /**
- * Returns one turn for all shards of a machine, later than each shard's own. It differs from other machines' turns, because ties are
- * broken by node id, which could make two machines each wait for a shard of the other.
+ * Returns one shutdown position for all shards of a machine, later than any in `turns`. Each machine gets a different value, because
+ * a tie is broken by node id and could make two machines wait for each other's shards.
  */
 export function machineStopTurn(turns: readonly number[], machine: number): number {
   const round = Math.floor(Math.max(...turns) / TURNS_PER_ROUND) + 1
@@ -56,7 +56,7 @@ export function machineStopTurn(turns: readonly number[], machine: number): numb
 export class StopOrder {
   readonly #options: StopOrderOptions
   #own = { turn: 0, leaves: false }
-  /** The highest turn that this node has seen. */
+  /** The highest shutdown position that any peer has reported. */
   #latest = 0
   /** The latest message from each peer. It is kept after the process exits, until a new one runs on that node. */
   readonly #peerStates = new Map<NodeId, Stopping & { readonly bootId: string }>()
@@ -69,18 +69,21 @@ export class StopOrder {
     })
   }
 
-  /** Called when this node is told to stop. Returns its turn. */
+  /** Called when this node is told to stop. Returns its position in the shutdown order. */
   begin(): number {
     if (this.#own.turn === 0) this.#own = { ...this.#own, turn: this.#latest + 1 }
     return this.#own.turn
   }
 
-  /** Moves to a later turn. That is safe until this node has acted on its turn, because any node that was ahead of it stays ahead. */
+  /**
+   * Moves this node to a later position in the shutdown order. Safe until this node has begun to stop, because every node that was
+   * ahead stays ahead.
+   */
   postpone(turn: number): void {
     this.#own = { ...this.#own, turn: Math.max(turn, this.#own.turn) }
   }
 
-  /** Commits this node to stopping, whichever other nodes have been told to stop meanwhile. */
+  /** Commits this node to stopping now, even if other nodes are told to stop meanwhile. */
   leave(): void {
     this.#own = { ...this.#own, leaves: true }
   }
@@ -99,20 +102,23 @@ export class StopOrder {
     )
   }
 
-  /** Whether the peer's process, which may have gone since, was told to stop. */
+  /** Whether the peer reported that it was told to stop. Stays true after the peer's process has exited. */
   isStopRequested(peer: NodeId): boolean {
     const said = this.#peerStates.get(peer)
     return said !== undefined && (said.turn > 0 || said.leaves)
   }
 
-  /** Whether `peer` has reported that it reaches `other`. Undefined if its current process has not reported, as older builds never do. */
+  /**
+   * Whether `peer` has reported that it can reach `other`. Undefined if the peer's current process has sent no report; older builds
+   * never do.
+   */
   reaches(peer: NodeId, other: NodeId): boolean | undefined {
     const said = this.#peerStates.get(peer)
     if (said === undefined || said.bootId !== this.#options.bootIdOf(peer)) return undefined
     return said.reaches.includes(other)
   }
 
-  /** Whether this node must not rely on a live peer, because that peer stops first or has not yet reported whether it does. */
+  /** True if the peer stops before this node, or has not yet reported whether it will. This node must not rely on such a peer. */
   goesFirst(peer: NodeId): boolean {
     const knows = this.#supportsRpc(peer)
     if (knows === false) return false

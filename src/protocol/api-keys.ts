@@ -118,7 +118,7 @@ export type ApiName = keyof typeof ALL_API_KEYS
 export const API_VERSIONS_KEY = API_KEYS.ApiVersions.key
 export const PRODUCE_KEY = API_KEYS.Produce.key
 
-/** Only these requests may be as large as a record batch. */
+/** Whether requests of this API contain record batches. Only such requests are allowed to be large. */
 export const carriesRecords = (key: number): boolean => key === PRODUCE_KEY || key === LINK_API_KEYS.WriteLinked.key
 
 const BY_KEY: ReadonlyMap<number, ApiInfo & { readonly name: ApiName }> = new Map(

@@ -1,4 +1,4 @@
-// The APIs whose messages this codec has, by name. The broker's own table decides what a node advertises, which is always a subset of this.
+// The APIs that this codec can encode and decode, by name. A broker advertises a subset of these APIs.
 
 import type { AnyApi } from './message.ts'
 import { alterConfigs } from './messages/alter-configs.ts'

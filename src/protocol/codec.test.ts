@@ -56,7 +56,6 @@ type Entry = { readonly id: number; readonly note: string | null }
 type EntryInput = { readonly id: number; readonly note?: string | null | undefined }
 
 test('types are inferred from the schema', () => {
-  // Checked by the compiler: these lines do not type-check unless the types are the same.
   const read: Same<
     ValueOf<typeof sample>,
     {

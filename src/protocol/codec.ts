@@ -1,5 +1,5 @@
-// Compiles a schema for one version into a pair of closures. Compiling decides once what the
-// version has; reading and writing then only follow the list of its fields.
+// Compiles a message schema into a decoder and an encoder for one version. The version's fields are selected once, at compile time,
+// so decoding and encoding need no version checks.
 
 import { assert } from '../base/assert.ts'
 import { fieldDefaultOf, sameValue } from './defaults.ts'
@@ -50,7 +50,7 @@ function arrayCodec(element: ValueCodec, { flexible }: MessageVersion, options: 
       if (!checkLength(reader, length, options)) return null
       reader.claimElements(length, elementBytesMin)
       if (length === 0) return []
-      // Many arrays have one element, and pushing onto an empty array allocates capacity for 17.
+      // Start with an array literal to save memory: many arrays have one element, and a push onto `[]` makes V8 allocate 17 slots.
       const values = [element.decode(reader)]
       for (let i = 1; i < length; i++) values.push(element.decode(reader))
       return values
@@ -88,7 +88,7 @@ function compileField(field: Field, version: MessageVersion): CompiledField {
   return { name: field.name, codec, default: standard, fallback: isOmittable(field.options) ? standard : undefined }
 }
 
-/** The runtime counterpart of the `Omittable` type in schema.ts. */
+/** Whether a caller may omit the field when encoding. This must agree with the `Omittable` type in schema.ts. */
 function isOmittable({ default: standard, since, until, tag }: FieldOptions): boolean {
   return [standard, since, until, tag].some((option) => option !== undefined)
 }
@@ -96,7 +96,7 @@ function isOmittable({ default: standard, since, until, tag }: FieldOptions): bo
 function structCodec(node: StructNode, version: MessageVersion, options: Nullability): ValueCodec {
   const plain: CompiledField[] = []
   const tagged: TaggedField[] = []
-  /** Fields that this version lacks and whose values must not be dropped. */
+  /** The non-ignorable fields that this version lacks. Encoding fails if one of them has a non-default value. */
   const absent: Field[] = []
   const defaults: StructValues = {}
   for (const field of node.fields) {
@@ -153,7 +153,7 @@ function nullableStruct(struct: ValueCodec): ValueCodec {
   }
 }
 
-/** Encodes null as a single zero byte (see `FieldOptions.writesNull`). Only null and an empty array take a single byte. */
+/** Wraps a codec so that null is encoded as a single zero byte (see `FieldOptions.writesNull`). Any one-byte value decodes as null. */
 function withZeroForNull(codec: ValueCodec): ValueCodec {
   return {
     bytesMin: 1,

@@ -45,7 +45,7 @@ function inStruct({ fields }: StructNode): ErrorCodeFinder | undefined {
   })
   if (ownName === undefined && parts.length === 0) return undefined
   return (struct, tell) => {
-    // A writer may leave out fields that have a default.
+    // Fields with a default may be missing from the response, so each value is checked for undefined.
     const values = struct as Readonly<Record<string, unknown>>
     const own = ownName === undefined ? undefined : values[ownName]
     if (typeof own === 'number' && own !== 0) tell(own)

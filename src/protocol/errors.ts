@@ -1,6 +1,6 @@
 // The codec's errors: malformed input, incomplete input, and values that cannot be encoded.
 
-/** The bytes from a peer or from disk are malformed. This closes the connection that sent them and never harms the node. */
+/** Malformed bytes were received from a peer or read from disk. The node closes the offending connection and keeps running. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
 }

@@ -1,6 +1,6 @@
-// Reads and writes the fields of one struct. A loop that all structs share sees so many shapes that V8 looks up every name and every
-// call dynamically. So each struct gets generated functions, in which the loop is unrolled. Their source holds only names from our
-// schemas. If the process forbids code generation, the loop is used.
+// Encodes and decodes the fields of one struct. A single loop shared by all structs would be megamorphic in V8, and therefore slow,
+// so each struct gets generated functions with the loop unrolled. The generated source contains only names from our own schemas. If
+// the process forbids code generation, the shared loop is used instead.
 
 import { sameValue } from './defaults.ts'
 import type { ValueCodec } from './primitive-codecs.ts'

@@ -22,7 +22,6 @@ test('frames come out complete and in order, however the stream is chunked', () 
       const out: Uint8Array[] = []
       for (let at = 0, i = 0; at < stream.length; i++) {
         const size = sizes[i % sizes.length]!
-        // Push a copy, so that a later chunk cannot hide a frame's stale view of an earlier one.
         out.push(...splitter.push(new Uint8Array(stream.subarray(at, at + size))))
         at += size
       }
@@ -63,7 +62,6 @@ test("a large frame's buffer stays small at first, and gets its full size once m
     rooms.push(splitter.allocatedBytes)
     if (splitter.bufferedBytes <= 98_304) assert.ok(splitter.allocatedBytes <= 98_304)
   }
-  // Received bytes are copied only a few times, and never once there are many.
   assert.ok(new Set(rooms).size <= 4, `room was ${[...new Set(rooms)].join(', ')}`)
   assert.equal(splitter.allocatedBytes, announced)
 })

@@ -1,10 +1,9 @@
 // Splits a byte stream into Kafka's frames: an int32 size, then that many bytes. CPU and memory use depend on the bytes received, not
 // on the declared size, so a connection that declares a large frame and then stays silent costs little.
 //
-// A frame's buffer doubles while it is small. By the time it outgrows that phase, the caller that limits memory across connections
-// has either stopped reading or charged the declared size, so the buffer is then allocated in one piece and each byte is copied at
-// most once. A large buffer is allocated only after much data has arrived, because the garbage collector counts all of it even though
-// the OS commits pages only when they are written.
+// A frame's buffer starts small and doubles. Before it gets large, the caller has either stopped reading or charged the declared size
+// to its memory budget, so the buffer can then grow in big steps, which avoids repeated copying. The full size is allocated only
+// after much data has arrived, because the garbage collector counts the whole buffer, including pages that were never written.
 
 import { putBytes } from '../base/put-bytes.ts'
 import { ProtocolError } from './errors.ts'
@@ -15,7 +14,7 @@ const KIB = 1024
 const INITIAL_BUFFER_BYTES = 20 * KIB
 /** The buffer doubles until this many bytes have arrived. */
 const DOUBLING_BYTES_MAX = 96 * KIB
-/** After the doubling phase, the buffer grows to this size. Once more has arrived, it grows to the full frame size. */
+/** The buffer size after the doubling phase. If more bytes than this arrive, the buffer grows to the full frame size. */
 const LARGE_BUFFER_BYTES = 1024 * KIB
 
 export class FrameSplitter {
@@ -57,8 +56,8 @@ export class FrameSplitter {
   }
 
   /**
-   * Lends out the free part of the frame's buffer, so that `push` need not copy bytes received into it. Returns undefined if fewer
-   * than `bytesMin` bytes are free.
+   * Returns the unused part of the frame's buffer, so that the socket can read directly into it and `push` need not copy. Returns
+   * undefined if fewer than `bytesMin` bytes are unused.
    */
   lendFrameBuffer(bytesMin: number): Uint8Array | undefined {
     if (this.allocatedBytes - this.#frameFilled < bytesMin) return undefined

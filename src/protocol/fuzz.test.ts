@@ -1,5 +1,5 @@
-// Fuzzes the decoder with corrupt bytes. For any input it must return a value whose size the bytes account for, or throw
-// ProtocolError. It must never throw anything else or allocate based on an unchecked length.
+// Fuzzes the decoder with corrupt bytes. For any input, the decoder must either throw ProtocolError or return a value whose size is
+// bounded by the input's size. It must never allocate memory based on an unchecked length.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -147,7 +147,7 @@ test('a declared length is rejected before memory is allocated for it', () => {
     }
   }
   const after = process.memoryUsage()
-  // A single array or buffer of that length would take a gigabyte.
+  // An allocation of the declared length would have used at least a gigabyte.
   assert.ok(after.rss - before.rss < 256 * 1024 * 1024, `${after.rss - before.rss} bytes`)
 })
 

@@ -1,5 +1,5 @@
-// Types of the JSON that nodes send each other: each checks a parsed value, and gives the compiler its static type. A check never
-// copies or changes a value, so key order is kept, and so are the fields that a newer build has added.
+// Validators for the JSON that nodes send each other. Each validator checks a parsed value and provides its static type. Values are
+// never copied or changed, which preserves key order and any fields added by a newer build.
 //
 //   const learner = json.object({ nodeId: json.nodeId, bytes: json.optional(json.number) })
 //   type Learner = json.Infer<typeof learner>
@@ -13,8 +13,8 @@ declare const checked: unique symbol
 type Check = (value: unknown) => string | undefined
 
 /**
- * A validator for `Value`; the property exists only at compile time. It is an intersection because TypeScript defers inference from a
- * call that returns a plain function type, which would leave callbacks untyped in an argument that also contains a `json.tuple(…)`.
+ * A validator for `Value`. The `checked` property exists only at compile time. With a plain function type instead of this
+ * intersection, TypeScript would defer inference and leave callbacks that are passed next to a `json.tuple(…)` untyped.
  */
 export type JsonType<Value = unknown> = Check & { readonly [checked]?: readonly [Value] }
 
@@ -41,7 +41,7 @@ function check<Value>(type: JsonType<Value>, value: unknown, name: string): Valu
   return value as Value
 }
 
-/** The values that pass `test`. `expected` completes the sentence "… must be". */
+/** Creates a validator that accepts the values that pass `test`. Its error message is "must be " followed by `expected`. */
 function where<Value>(expected: string, test: (value: unknown) => boolean): JsonType<Value> {
   return (value) => (test(value) ? undefined : ` must be ${expected}`)
 }
@@ -112,7 +112,7 @@ export const json = {
   string,
   integer,
   boolean: where<boolean>('a boolean', (value) => typeof value === 'boolean'),
-  /** JSON has no NaN or Infinity: a sender's `JSON.stringify` turns them into null. */
+  /** Accepts any number. NaN and Infinity are rejected in effect, because the sender's `JSON.stringify` turns them into null. */
   number: where<number>('a number', (value) => typeof value === 'number'),
   nodeId: integer as JsonType<NodeId>,
   offset: integer as JsonType<Offset>,

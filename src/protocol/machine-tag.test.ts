@@ -1,4 +1,4 @@
-// The bytes of Chronik's own field in DescribeCluster, which the fixtures from Kafka's classes can't cover.
+// Tests the encoding of Chronik's `machine` tag in DescribeCluster, which the golden vectors from Kafka cannot cover.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

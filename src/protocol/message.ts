@@ -50,7 +50,7 @@ export class MessageFormat<Value, Input> {
     try {
       const value = codec.decode(reader)
       if (reader.remaining > 0) throw new ProtocolError(`${reader.remaining} bytes too many`)
-      // The codec was compiled from the schema that the type was inferred from.
+      // The cast is safe because the codec and the `Value` type are derived from the same schema.
       return value as Value
     } catch (error) {
       throw this.#named(error, version)

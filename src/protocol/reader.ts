@@ -55,7 +55,7 @@ export class Reader {
     throw new ProtocolError(`${where}${reason} (byte ${this.#position})`)
   }
 
-  /** Confines reading to the next `size` bytes; returns what `leave` needs to undo it. */
+  /** Limits reading to the next `size` bytes. Returns the previous limit, to be passed to `leave`. */
   enter(size: number): number {
     if (size > this.remaining) this.fail(`${size} bytes announced, ${this.remaining} left`)
     const outer = this.#end
@@ -139,7 +139,7 @@ export class Reader {
     const at = this.#take(8)
     const high = this.#int32At(at)
     const low = this.#int32At(at + 4)
-    // Avoid floating-point arithmetic for small values: V8 boxes its result, and then every value of the fields that store it.
+    // If the value fits in 32 bits, return `low` directly. V8 would heap-allocate the result of floating-point arithmetic.
     return high === low >> 31 ? low : high * TWO_32 + (low >>> 0)
   }
 
@@ -175,8 +175,8 @@ export class Reader {
   }
 
   /**
-   * Malformed UTF-8 becomes U+FFFD, as in Kafka. Each replacement takes three bytes, and the result must still fit in a record or an
-   * RPC.
+   * Reads a UTF-8 string. As in Kafka, malformed bytes become U+FFFD, which takes three bytes. The string is rejected if that makes
+   * it too long to encode again.
    */
   string(length: number): string {
     if (length > STRING_BYTES_MAX) this.fail(`string of ${length} bytes`)

@@ -115,7 +115,7 @@ test('null where the version does not allow it, and fields that it lacks, are re
 })
 
 test('the number of array elements is bounded, since they cost more memory than bytes', () => {
-  // Two bytes each: an empty name and no tagged fields.
+  // Each array element takes two bytes: an empty name and an empty list of tagged fields.
   const request = (count: number): Buffer => {
     const length = new Writer()
     length.unsignedVarint(count + 1)

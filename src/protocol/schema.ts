@@ -39,11 +39,11 @@ export interface NullableNode {
 }
 
 declare const shape: unique symbol
-/** A phantom type that carries a schema's value types. It is named so that the declarations of exported schemas can refer to it. */
+/** A phantom type that attaches the decoded (`Out`) and encodable (`In`) value types to a schema node at compile time. */
 export interface PhantomValueTypes<Out, In> {
   readonly [shape]?: readonly [Out, In]
 }
-/** A node that reads values of type `DecodedValue` and writes values of type `EncodableValue`. */
+/** A node that reads values of type `Out` and writes values of type `In`. */
 export type Type<Out, In = Out> = TypeNode & PhantomValueTypes<Out, In>
 export type DecodedValue<T> = T extends { readonly [shape]?: readonly [infer O, unknown] } ? O : never
 export type EncodableValue<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never
@@ -128,7 +128,10 @@ export const uuid: Type<string> = { kind: 'uuid' }
 export const string: Type<string> = { kind: 'string' }
 /** Read as a view of the message, not a copy. */
 export const bytes: Type<Uint8Array> = { kind: 'bytes' }
-/** Record batches. They are read as a view of the message and written by reference unless small. A list is concatenated. */
+/**
+ * The type of a field of record batches. Decoding returns a view of the message. Encoding copies only small values, and concatenates
+ * a list of batches.
+ */
 export const records: Type<Uint8Array, Uint8Array | readonly Uint8Array[]> = { kind: 'records' }
 
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'

@@ -12,7 +12,7 @@ export interface ShareTopicPartition {
 /** A start offset that is not chosen yet: the partition's leader chooses it by `share.auto.offset.reset` at the first fetch. */
 export const UNSET_START_OFFSET = -1
 
-/** The id is limited because every share partition of the group repeats it in memory, in records and in RPCs. */
+/** Group ids are limited in size because each share partition stores its own copy of the id in memory, in records and in RPCs. */
 const GROUP_ID_BYTES_MAX = 1_000
 
 /** Returns an error message if the id is not valid for a share group. */
@@ -22,8 +22,8 @@ export function shareGroupIdProblem(groupId: string): string | undefined {
 }
 
 /**
- * A partition with the state that `summarize` observed. A change applies only to that state, because state epochs restart when a
- * group is deleted and recreated, and so cannot fence a late call for the earlier group.
+ * A share partition, with the creation time of the state that `summarize` returned. A change applies only if that time still matches.
+ * The state epoch alone cannot fence a late call, because it restarts when a group is deleted and recreated.
  */
 export interface ObservedSharePartition extends ShareTopicPartition {
   /** When the state was initialized, or -1 if the partition had no state. */
@@ -40,10 +40,7 @@ export interface ShareStateSummary extends ShareStateResult, ObservedSharePartit
   readonly startOffset: number
   readonly leaderEpoch: number
   readonly stateEpoch: number
-  /**
-   * The number of offsets at or above the start offset whose delivery is complete, or -1 if unknown. Lag = end offset - start offset
-   * - this.
-   */
+  /** The number of offsets at or above the start offset whose delivery is complete, or -1 if unknown. These offsets do not count as lag. */
   readonly deliveryCompleteCount: number
 }
 
@@ -65,8 +62,8 @@ export interface ShareStatePort {
   ): Promise<ShareStateResult[]>
   summarize(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateSummary[]>
   /**
-   * Also succeeds if there is no state. Fails with FENCED_STATE_EPOCH like `initialize`. The state of deleted topics is removed
-   * without this call.
+   * Deletes the state of the partitions, and succeeds if there is none. Fails with FENCED_STATE_EPOCH like `initialize`. The state of
+   * a deleted topic is removed automatically.
    */
   delete(
     groupId: string,

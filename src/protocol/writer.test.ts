@@ -1,4 +1,4 @@
-// The writer's buffer is replaced as it fills up; nothing may depend on where that happens.
+// Tests that the writer's output is the same wherever its buffer fills up and is replaced.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -17,7 +17,7 @@ const SHORT_STRING_MAX = 64
 export class Writer {
   /** The field being written, used only in error messages. */
   field = ''
-  /** Allocated lazily, because there is usually one chunk and pushing onto an empty array allocates capacity for 17. */
+  /** The finished chunks. The array is created with its first chunk, because a push onto `[]` makes V8 allocate 17 slots. */
   #chunks: Uint8Array[] | undefined
   #chunkedBytes = 0
   #buffer: Buffer

@@ -1,4 +1,5 @@
-// Tests of accepting data loss (law R5, decision 0023): which suspects are declared healed, and how the group then recovers.
+// Tests of accepting data loss (law R5, decision 0023): which of the replicas that may have lost data are trusted again, and how the
+// group then recovers.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -28,7 +29,7 @@ const whole = (end: number): ReplicaLossState => ({
 })
 const lost = (end = 0): ReplicaLossState => ({ ...whole(end), suspect: true })
 
-/** The stored state of a log that is fully durable. */
+/** Builds the stored state of a log whose entries are all durable. */
 const stored = ({ end }: Pick<SingleReplicaHarness['raft'], 'end'>, tombstonesRemovedBelow = 0): StoredLogState => ({
   durable: end,
   tombstonesRemovedBelow: asOffset(tombstonesRemovedBelow),
@@ -38,7 +39,7 @@ const stored = ({ end }: Pick<SingleReplicaHarness['raft'], 'end'>, tombstonesRe
 const judge = (...states: (ReplicaLossState | undefined)[]) =>
   decideDataLoss(new Map(states.map((state, i) => [asNodeId(i + 1), state])))
 
-/** Returns the nodes that `decideDataLoss` chooses to clear. */
+/** Returns the ids of the replicas that `decideDataLoss` trusts again despite their possible data loss. */
 function cleared(...states: (ReplicaLossState | undefined)[]): readonly number[] {
   const verdict = judge(...states)
   return verdict.kind === 'lost' ? verdict.clear : []

@@ -1,6 +1,6 @@
-// Chooses the suspect replicas to declare healed when an operator accepts data loss (law R5, decision 0023): just enough for a
-// majority to vote again. An election then needs the votes of all of them and of the healthy replicas, so the longest surviving log
-// wins. That leader heals the remaining suspects as usual.
+// A suspect is a replica that may have lost acknowledged data, and so may not vote. When an operator accepts data loss (law R5,
+// decision 0023), this module chooses just enough suspects to trust again so that a majority can vote. An election then needs the
+// votes of all trusted replicas, so the longest surviving log wins. The new leader restores the remaining suspects as usual.
 
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { firstEpochOfNextEra } from '../base/era.ts'
@@ -14,27 +14,27 @@ import type { Raft } from './raft.ts'
 export interface ReplicaLossState {
   readonly term: LeaderEpoch
   readonly suspect: boolean
-  /** The replica knows a leader, possibly itself. */
+  /** True if the replica knows of a current leader, which may be itself. */
   readonly led: boolean
-  /** The end of the usable part of the log. A log with `torso` set counts as empty. */
+  /** The end of the usable part of the log. An incomplete log (see `torso`) counts as empty. */
   readonly end: Position
   /**
-   * The log was reset and has not yet caught up past the removed tombstones (law R10). Such a partial log is useless to other
-   * replicas, which would have to reset their own logs to follow it.
+   * True if the log was reset and has not yet been refilled up to the offset below which compaction removed tombstones (law R10).
+   * Such an incomplete log is useless to other replicas, which would have to reset their own logs to follow it.
    */
   readonly torso: boolean
 }
 
 export type DataLossDecision =
-  /** Loss must be accepted: the replicas in `clear` are declared healed in `term`. */
+  /** The group can recover only by accepting loss: the replicas in `clear` are trusted again from `term` on. */
   | { readonly kind: 'lost'; readonly clear: readonly NodeId[]; readonly term: LeaderEpoch }
-  /** The group has a leader, which will heal the suspects without loss. */
+  /** The group has a leader, which will restore the damaged replicas without data loss. */
   | { readonly kind: 'led' }
   /** A majority is healthy and can elect a leader without help. */
   | { readonly kind: 'electable' }
   /**
-   * These voters did not respond. Each may hold the longest log, or votes that no other replica remembers. `enough` is true if they
-   * could complete a healthy majority, so that nothing need be lost.
+   * The voters in `nodes` did not respond, and one of them may hold the longest log or a vote that no other replica knows of.
+   * `enough` is true if they could complete a healthy majority, which would avoid any loss.
    */
   | { readonly kind: 'unheard'; readonly nodes: readonly NodeId[]; readonly enough: boolean }
 
@@ -54,8 +54,9 @@ export function lossStateOf(core: Core, stored: StoredLogState): ReplicaLossStat
 }
 
 /**
- * Whether the log is incomplete after a reset. That includes a healthy replica below its floor, which would refuse to vote for any
- * surviving log. A suspect's floor is ignored, because accepting its loss clears the floor.
+ * Whether the log was reset and has not caught up yet. This includes a healthy replica whose log ends below its `HardState.floor`,
+ * because it would refuse to vote for any surviving log. The floor of a damaged (suspect) replica is ignored, because accepting its
+ * loss clears the floor.
  */
 function isIncompleteAfterReset({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredLogState): boolean {
   if (end.offset < tombstonesRemovedBelow) return true
@@ -63,8 +64,8 @@ function isIncompleteAfterReset({ end, floor, suspect }: Core, { tombstonesRemov
 }
 
 /**
- * Returns the events that make a replica accept the loss, or none if it does not (or no longer) qualify. An incomplete log is
- * discarded instead, which leaves a suspect, so the loss must then be accepted again.
+ * Returns the events that make a replica accept data loss, or none if the replica does not qualify. If its log is incomplete, the
+ * events discard the log instead, and the loss must be accepted in a second attempt.
  */
 export function acceptLossEvents(
   core: Core,
@@ -76,7 +77,7 @@ export function acceptLossEvents(
   }: { readonly term: LeaderEpoch; readonly voters?: VoterSet | undefined; readonly nowMs: number },
 ): readonly RaftEvent<BatchRef>[] {
   if (core.leader !== undefined || core.term >= term) return []
-  // The log is not yet durable, so a crash could still leave it incomplete.
+  // Wait until the whole log is durable, because a crash could otherwise shorten the log after the loss was accepted.
   if (comparePositions(stored.durable, core.end) < 0) return []
   if (!isIncompleteAfterReset(core, stored)) {
     if (voters !== undefined) return [{ kind: 'accept-loss', term, voters, nowMs }]
@@ -107,7 +108,7 @@ export function decideDataLoss(voters: ReadonlyMap<NodeId, ReplicaLossState | un
   }
   const highest = heard.reduce((most, [, { term }]) => (term > most ? term : most), heard[0]![1].term)
   const term = firstEpochOfNextEra(highest)
-  // Discard the incomplete logs of non-suspects first, because such a replica could be elected.
+  // An undamaged replica with an incomplete log could win an election, so discard such logs first.
   const torsos = heard.filter(([, { suspect, torso }]) => !suspect && torso)
   if (torsos.length > 0) return { kind: 'lost', clear: torsos.map(([node]) => node), term }
   const longestFirst = suspects.toSorted(([, { end }], [, other]) => comparePositions(other.end, end))

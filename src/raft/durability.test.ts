@@ -1,4 +1,4 @@
-// Tests that a replica promises only what is durable (law R2).
+// Tests that a replica sends votes and acknowledgements only for durable state (law R2).
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'

@@ -1,5 +1,5 @@
-// Enforces law R2 (persist before send) with types. Votes and acknowledgements can be created only here, after a check that what they
-// promise is durable. The rest of the core can pass `DurablyBacked` messages on but cannot construct them.
+// Enforces law R2 (persist before send) with types. Votes and acknowledgements have the type `DurablyBacked`, which only this file
+// can create, after checking that the state they report is durable.
 
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
@@ -12,11 +12,11 @@ export type DurablyBacked<M extends SendAfterSyncMessage = SendAfterSyncMessage>
 export interface HardState {
   readonly term: LeaderEpoch
   readonly votedFor: NodeId | undefined
-  /** Law R5: this replica may have lost position, term or vote. */
+  /** True if this replica may have lost log entries, its term or its vote. Such a suspect replica may not vote or campaign (law R5). */
   readonly suspect: boolean
   /**
-   * Law R7: this replica neither votes for a candidate whose log ends below the floor, nor campaigns below it. It is set when the replica
-   * discards entries that may have held a newer configuration than the one its log ends with.
+   * The minimum log end that a candidate, including this replica, needs to get this replica's vote (law R7). It is set when the
+   * replica discards entries that may have contained a newer voter configuration.
    */
   readonly floor?: Position
 }
@@ -53,17 +53,17 @@ export class DurableStateTracker {
     this.#hardState = hardState
   }
 
-  /** Records the durable log position. The current log must hold it. */
+  /** Records the durable log position, which must lie within the current log. */
   logReached(position: Position): void {
     this.#log = position
   }
 
-  /** Records a truncation. A durable position at or above it is void until storage reports a new one. */
+  /** Records a truncation to `to`. If the durable position was at or above `to`, nothing counts as durable until storage reports again. */
   cut(to: Position): void {
     if (comparePositions(this.#log, to) >= 0) this.#log = EMPTY_LOG_POSITION
   }
 
-  /** Records that an install replaced the log, so none of it is durable yet. */
+  /** Records that a snapshot install replaced the log. None of the new log is durable yet. */
   replaced(): void {
     this.#log = EMPTY_LOG_POSITION
   }
@@ -76,7 +76,10 @@ export class DurableStateTracker {
     return this.#hardState.term >= term
   }
 
-  /** Returns the durable part of the verified prefix, which may be acknowledged. Undefined while the term itself is not durable. */
+  /**
+   * Returns the position that may be acknowledged: the lower of `verified` and the durable log end. Undefined if `term` is not
+   * durable yet.
+   */
   acknowledgeable(term: LeaderEpoch, verified: Position): Position | undefined {
     if (!this.hasTerm(term)) return undefined
     return comparePositions(this.#log, verified) < 0 ? this.#log : verified

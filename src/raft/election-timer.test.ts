@@ -79,7 +79,6 @@ test('in a new group, a voter waits for preferred voters that are up, counting f
   up.delete(1)
   timer.peerDown(15)
   assert.equal(timer.deadlineMs, firstStepMs + rankStepMs)
-  // Its election failed because the others had no replica yet, so it need not wait as long again.
   timer.backOff(firstStepMs)
   timer.wait(firstStepMs)
   assert.equal(timer.deadlineMs, firstStepMs + 2 * rankStepMs)

@@ -1,9 +1,9 @@
 // Decides when a leaderless replica starts an election. Voters time out one after another in preferred order, so split votes are rare
 // (architecture, "Liveness belongs to nodes"). A failed election is retried after a random delay.
 //
-// The replicas of a new group are not all created at once. The first voter should lead from the start, because otherwise clients have
-// to switch leaders soon after. The other voters therefore wait for it and for the results of its elections, as long as its node is
-// up and eligible to lead.
+// In a new group, the replicas are not all created at once. The first voter should lead from the start, so that clients need not
+// switch leaders soon after. The other voters therefore use a longer timeout as long as the first voter's node is up and eligible to
+// lead.
 
 import type { NodeId } from '../base/brand.ts'
 import type { RaftTiming } from './timing.ts'
@@ -56,14 +56,14 @@ export class ElectionTimer {
     this.wait(nowMs)
   }
 
-  /** Schedules an election after this voter's rank delay, unless one is due earlier. */
+  /** Schedules an election after a delay that depends on this voter's place in the preferred order, unless one is due earlier. */
   wait(nowMs: number): void {
     this.#sinceMs ??= nowMs
     if (this.#isFirstAttempt) this.#deadlineMs = this.#sinceMs + this.#newRankMs
     else this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + this.#rankMs)
   }
 
-  /** Recomputes the deadline of a new group, which does not wait for a voter that is down. */
+  /** Handles a peer going down. In a new group, this shortens the election timeout, because there is no point in waiting for that peer. */
   peerDown(nowMs: number): void {
     if (this.#isFirstAttempt) this.wait(nowMs)
     else if (this.#options.isNew()) {
@@ -94,7 +94,7 @@ export class ElectionTimer {
     return this.#options.timing.retryMs * 2 ** Math.min(this.#tries, DOUBLINGS_MAX)
   }
 
-  /** Waits for a leader known only from a message to announce the group in its node's heartbeat (law R8). */
+  /** Sets a deadline by which the leader must list this group in its node heartbeat. Otherwise an election starts (law R8). */
   expectClaim(nowMs: number): void {
     this.#deadlineMs = nowMs + this.#options.timing.claimMs
   }
@@ -109,12 +109,12 @@ export class ElectionTimer {
     return this.#tries === 0 && this.#options.isNew()
   }
 
-  /** This voter's rank delay: one step for each voter that precedes it in preferred order. */
+  /** This voter's election delay: `rankStepMs` for each voter that precedes it in preferred order. */
   get #rankMs(): number {
     return this.#precedingVoters().length * this.#options.timing.rankStepMs
   }
 
-  /** The rank delay in a new group, where each preceding voter that is up and eligible gets a longer step. */
+  /** The election delay in a new group. Each preceding voter that is up and eligible to lead adds the longer `firstStepMs`. */
   get #newRankMs(): number {
     const { timing, isExpected } = this.#options
     let ms = 0

@@ -53,7 +53,6 @@ test('the first voter leads a new group even if created last; if it is down, ano
   cluster.crash(1)
   cluster.connect(2, 3)
   assert.equal(cluster.core(2).deadlineMs, TIMING.rankStepMs)
-  // The first voter's node is up but has no replica yet.
   for (const id of [2, 3]) {
     const event = { kind: 'peer-up', peer: cluster.node(1).id, nowMs: cluster.nowMs } as const
     cluster.step(cluster.node(id), event)
@@ -198,7 +197,6 @@ test('3.6.1: a vote is refused to a log that is behind, despite a pre-vote; a su
   cluster.settle()
   assert.deepEqual(answers(cluster, 3, request(2, 1, 0)), ['vote-refusal'])
   assert.deepEqual(answers(cluster, 3, request(2, 1, 1)), ['vote-grant'])
-  // The same candidate is refused once its log is shorter.
   assert.deepEqual(answers(cluster, 3, request(2, 1, 0)), ['vote-refusal'])
   crashAndNotifyPeers(cluster, 3)
   cluster.damage(3)

@@ -1,5 +1,6 @@
 // Requests and grants votes (Raft thesis 3.4, 3.6.1, 9.6; law R2). A vote or vote request is sent only once the term and vote are
-// durable. Logs compare by their accepted ends, synced or not, because no acknowledgement is ever ahead of the accepted end.
+// durable. Logs are compared by their last appended position, fsynced or not, which is never behind anything that the replica has
+// acknowledged.
 
 import { asLeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
@@ -99,7 +100,10 @@ export class Elections<B extends BatchRef> {
     if (promised !== undefined) out.send(voter, promised)
   }
 
-  /** Counts a vote. Votes for an earlier candidacy in this term, which damage made this replica forget, are ignored. */
+  /**
+   * Counts a vote, unless it answers an earlier candidacy in the same term. A replica can campaign twice in one term if it lost its
+   * state.
+   */
   countVote(from: NodeId, grant: VoteGrant): void {
     if (grant.candidacy !== this.#candidacy) return
     this.#votes.add(from)
@@ -116,9 +120,8 @@ export class Elections<B extends BatchRef> {
   }
 
   /**
-   * Handles a vote request. The candidate's log end is checked on every request, even if it already has this replica's vote. If
-   * `hasLeader` is true, the term has a leader and a vote would be wasted. Returns true if the vote is granted; it is sent once
-   * durable.
+   * Handles a vote request, and returns true if the vote is granted. The grant is sent once it is durable. The vote is refused if the
+   * term already has a leader (`hasLeader`). The candidate's log end is checked even when the request is a repeat.
    */
   answerVote(from: NodeId, message: VoteRequest, hasLeader: boolean): boolean {
     const { hardState, suspect, term, out } = this.#replica
@@ -135,7 +138,7 @@ export class Elections<B extends BatchRef> {
     return true
   }
 
-  /** Law R7: a replica votes by the log end alone, even if its own configuration names neither the candidate nor itself. */
+  /** Whether a candidate whose log ends at `end` is up to date enough for a vote. Group membership is deliberately not checked (law R7). */
   #isUpToDate(end: Position): boolean {
     return comparePositions(end, this.#replica.log.end) >= 0 && !this.#replica.isBelowFloor(end)
   }

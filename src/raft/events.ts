@@ -38,19 +38,25 @@ export type RaftEvent<B extends BatchRef> =
    * damaged segment may be unable to replicate them.
    */
   | { readonly kind: 'transfer'; readonly to: NodeId; readonly urgent?: boolean; readonly nowMs: number }
-  /** The log is unreliable: discard it and become a suspect (law R5). Never sent to a leader. */
+  /**
+   * The local log is unreliable: discard it and mark the replica as possibly missing acknowledged data (law R5). Never sent to a
+   * leader.
+   */
   | { readonly kind: 'distrust' }
   /**
-   * An operator accepts the loss of what this leaderless suspect forgot (law R5, decision 0023). `term` is above every term in which
-   * it may have voted.
+   * An operator accepts that this damaged, leaderless replica has lost data (law R5, decision 0023). `term` is above every term in
+   * which the replica may have voted.
    *
-   * `voters` is set for at most one replica of the group, suspect or not. It is the configuration that the surviving logs have lost.
-   * The replica begins epoch `term` with it, like a leader of that term that crashed immediately.
+   * `voters` restores a voter configuration that no surviving log contains. It is set for at most one replica of the group, damaged
+   * or not. That replica begins epoch `term` with these voters, as if it had been elected and crashed immediately.
    */
   | { readonly kind: 'accept-loss'; readonly term: LeaderEpoch; readonly voters?: VoterSet; readonly nowMs: number }
   /** Sets the learners: non-voters that are sent committed entries whenever this replica leads. Voters in the list are ignored. */
   | { readonly kind: 'learners'; readonly nodes: readonly NodeId[] }
-  /** Begin a change of voters (law R7). It is ignored unless `canChangeVoters`, and may be aborted; the driver then repeats it. */
+  /**
+   * Begins a change of voters (law R7). The event is ignored unless `canChangeVoters` is true. If the change is aborted, the driver
+   * must send the event again.
+   */
   | { readonly kind: 'change-voters'; readonly to: readonly Voter[]; readonly nowMs: number }
   /** Leader only: advance the log start offset to `offset`, which must not exceed the commit. */
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
@@ -84,7 +90,7 @@ export interface Effects<B extends BatchRef> {
   readonly send: readonly OutgoingRaftMessage<B>[]
   /** The new commit position, if it advanced. */
   readonly committed: Position | undefined
-  /** The role, term, leader or `established` changed, or a change of voters was aborted. */
+  /** True if the role, term, leader or `established` changed, or if a change of voters was aborted. */
   readonly roleChanged: boolean
   /** The log's latest configuration changed in this step. */
   readonly votersChanged: boolean
@@ -93,8 +99,8 @@ export interface Effects<B extends BatchRef> {
 }
 
 /**
- * The bounds of this replica's data on disk. Storage changes them without telling the core, so the driver passes them to every
- * `nextFor`.
+ * The offset bounds of this replica's data on disk. Storage changes the bounds without notifying the core, so the driver passes the
+ * current ones to every `nextFor` call.
  */
 export interface LocalLogBounds {
   /** The first offset on local disk: at or above the log start offset, and at or below the commit. */
@@ -103,7 +109,7 @@ export interface LocalLogBounds {
   readonly tombstonesRemovedBelow: Offset
 }
 
-/** What the leader should send a follower next. The driver reads the batches, sends them and calls `sent`. */
+/** Describes the leader's next message to a follower. The driver reads the planned batches, sends them, and then calls `Raft.sent`. */
 export type SendPlan =
   | {
       readonly kind: 'append'

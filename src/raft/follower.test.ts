@@ -55,7 +55,6 @@ test("3.5: the leader finds a follower's divergence point in one round trip, fro
 
 test('R1: of several epoch starts at one offset, a truncation removes only those above its epoch', () => {
   const cluster = three()
-  // Only node 2 knows epoch 2, and epoch 3 will begin at the same offset.
   crashAndNotifyPeers(cluster, 1)
   electUnannounced(cluster, 2)
   assert.deepEqual(cluster.core(2).end, at(2, 0))
@@ -240,7 +239,7 @@ test('R10: a leader adopts a higher log start offset that it learns of later', (
   )
 })
 
-/** While node 3 was down, the leader's log start offset moved past node 3's log end. Epoch 2 begins at that offset. */
+/** Builds a cluster in which node 3 missed records that the leader has since deleted. Epoch 2 begins at the new log start offset. */
 function passedBy(): { cluster: Cluster; offset: number } {
   const cluster = three()
   cluster.isolate(3)
@@ -278,7 +277,6 @@ test('R10: a follower installed at an epoch start learns that it is committed, e
 test('R10: an install does not commit the epoch starts that it carries', () => {
   const { cluster, offset } = passedBy()
   crashAndNotifyPeers(cluster, 1)
-  // Node 2 leads with an epoch start that no other node has, and sends it to node 3 in an install.
   cluster.connect(2, 3)
   electUnannounced(cluster, 2)
   const epoch = cluster.core(2).term
@@ -291,7 +289,6 @@ test('R10: an install does not commit the epoch starts that it carries', () => {
   }
   assert.deepEqual(cluster.core(3).end, at(epoch, offset))
   assert.deepEqual(cluster.core(3).commit, at(1, offset))
-  // The epoch start is lost before it is synced, so another one may replace it.
   cluster.crash(3)
   cluster.crash(2)
   for (const id of [1, 2, 3]) cluster.start(id)
@@ -319,7 +316,6 @@ test('R10: a stale install gets a response and changes nothing', () => {
   }
   const [install] = cluster.inFlight({ kind: 'install' })
   cluster.settle()
-  // By now the log start offset is in a later epoch.
   moveLogStart(cluster, cluster.core(2).commit.offset)
   cluster.settle()
   const { end, commit, logStart } = cluster.core(3)

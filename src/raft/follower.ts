@@ -11,7 +11,7 @@ import type { Replica } from './replica.ts'
 
 export class Follower<B extends BatchRef> {
   readonly #replica: Replica<B>
-  /** The leader of this term, alive or not. Acknowledgements are sent to it. */
+  /** The leader of this term, to which acknowledgements are sent. It stays set even if that leader goes down. */
   #leader: NodeId | undefined
   /** The end of the prefix verified against this term's leader. The log agrees with the leader's up to here. */
   #verified: Position | undefined
@@ -20,7 +20,7 @@ export class Follower<B extends BatchRef> {
   /** True if the leader expects an acknowledgement even if nothing has changed. */
   #ackRequested = false
   #round = 0
-  /** The leader's latest round at the time when this process last discarded its log in this term. */
+  /** The leader's latest `round` when this replica last discarded its log in this term. Used to ignore outdated `ClearSuspectRequest`s. */
   #forgotInRound = 0
   /** Set once this leader has reset the log (law R10): the position of the reset, and the install's `tombstonesRemovedBelow`. */
   #reset: { readonly at: Position; readonly below: Offset } | undefined
@@ -29,7 +29,7 @@ export class Follower<B extends BatchRef> {
     this.#replica = replica
   }
 
-  /** The leader of this term, alive or not. */
+  /** The leader of this term, even if that leader has since gone down. */
   get leader(): NodeId | undefined {
     return this.#leader
   }
@@ -88,7 +88,7 @@ export class Follower<B extends BatchRef> {
     if (last === undefined) return at
     const ours = log.endOf(at.epoch)
     if (last.nextOffset > ours) {
-      // The local log has a later epoch where the leader's epoch continues, so truncate it.
+      // The leader has more records of epoch `at.epoch` than this log. Any later local epoch conflicts with them and must be truncated.
       if (log.end.epoch > at.epoch && !this.#truncate({ epoch: at.epoch, offset: ours })) {
         return undefined
       }
@@ -112,7 +112,10 @@ export class Follower<B extends BatchRef> {
     return true
   }
 
-  /** True if data loss was accepted after this suspect's commit position, so even its committed entries may be lost (law R5). */
+  /**
+   * True if this replica is damaged and an operator has accepted data loss since its last commit. The group may then have lost
+   * entries that this replica knows as committed (law R5).
+   */
   get #commitPredatesLoss(): boolean {
     const { suspect, term, commit } = this.#replica
     return suspect && epochEraOf(term) > epochEraOf(commit.epoch)
@@ -132,7 +135,8 @@ export class Follower<B extends BatchRef> {
         return
       }
       assert(keep.offset >= commit.offset || this.#commitPredatesLoss, 'an install in place of what is committed')
-      // Law R7: the log may have held configurations between the two positions, which the reset forgets.
+      // The reset discards entries below `keep`, which may include voter changes, so refuse to vote for logs that end before `keep`
+      // (law R7).
       if (comparePositions(keep, at) > 0) this.#replica.raiseFloor(keep)
       this.#resetLog({ logStart, begin, epochs, tombstonesRemovedBelow })
     }
@@ -145,23 +149,24 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Discards the log, restarts it at the log start offset and notifies the leader (law R5). The log ends at that offset even if its
-   * local start was later, which is how the leader recognizes it as empty (`ProgressTracker.mismatched`).
+   * Discards the log, restarts it at the log start offset and notifies the leader (law R5). The new log ends exactly at the log start
+   * offset, which is how `ProgressTracker.mismatched` recognizes an empty log.
    */
   discardLog(): void {
     const { log } = this.#replica
     this.#forgotInRound = this.#round
     const { end, logStart } = log
     const epochs = log.epochs.entries.filter(({ start }) => start <= logStart)
-    // If this leader has reset the log before, the entries that it resends still lack the same tombstones.
+    // Keep `tombstonesRemovedBelow` from an earlier reset by this leader, because the records that the leader resends still lack
+    // those tombstones.
     const tombstonesRemovedBelow = this.#reset?.below ?? asOffset(0)
     this.#resetLog({ logStart, begin: logStart, epochs, tombstonesRemovedBelow })
     if (this.#leader !== undefined) this.#mismatch(this.#leader, end)
   }
 
   /**
-   * Resets the log (law R10). No commit depends on the discarded entries: the leader removed tombstones only below a commit that a
-   * majority holds, and neither a log without the `keep` position nor a suspect's log is part of that majority.
+   * Resets the log (law R10). This cannot lose committed data: the leader removes tombstones only from entries that a majority holds,
+   * and a replica is reset only if it is not part of that majority, because it lacks the `keep` position or is damaged.
    */
   #resetLog(point: InstallPoint): void {
     const { log } = this.#replica
@@ -185,8 +190,8 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Advances the commit position, up to the verified prefix rather than the log end, and only once that prefix is in the leader's
-   * epoch (law R9).
+   * Advances the commit position towards the leader's, but only as far as the log is known to match the leader's log. Does nothing
+   * until the matching prefix reaches the leader's own epoch (law R9).
    */
   #commitTo(leaders: Position): void {
     const verified = this.#verified
@@ -195,15 +200,16 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Sends an acknowledgement if there is progress or the leader asked for one. Call it whenever something was verified or became
-   * durable.
+   * Sends an acknowledgement if there is progress to report or the leader requested one. Call this whenever more of the log has been
+   * matched against the leader or has become durable.
    */
   acknowledge(): void {
     if (this.#verified === undefined || this.#leader === undefined) return
     const { term, durability, out } = this.#replica
     if (!this.#ackRequested && !this.#hasProgress()) return
     const begun = this.#reset
-    // Report a reset only once it is durable, because the leader relies on it even if this process then crashes.
+    // After a log reset, send no acknowledgement until the reset is durable, because the leader assumes that a reported reset
+    // survives a crash.
     if (begun !== undefined && comparePositions(durability.log, begun.at) < 0) return
     const promised = durability.acknowledgement({
       term,
@@ -230,8 +236,9 @@ export class Follower<B extends BatchRef> {
   }
 
   /**
-   * Marks this suspect as healed (law R5). Its vote in this term goes to the leader, because it may have forgotten an earlier vote. A
-   * request from an earlier round is ignored: it may arrive after the replica was counted and then lost its log again.
+   * Clears the `suspect` flag, once the leader has confirmed that this replica has recovered (law R5). The replica also records a
+   * vote for the leader, because it may have forgotten a vote in this term. A request is ignored if the replica has discarded its log
+   * again since the request's round.
    */
   clear(from: NodeId, { at, round }: ClearSuspectRequest): void {
     const { hardState, suspect, term, durability } = this.#replica
@@ -239,7 +246,7 @@ export class Follower<B extends BatchRef> {
     if (round <= this.#forgotInRound) return
     const durable = durability.acknowledgeable(term, this.#verified)
     if (durable === undefined || comparePositions(durable, at) < 0) return
-    // The leader is notified once this is durable, regardless of any acknowledgements sent before then.
+    // No response is sent here. `acknowledge` reports the cleared flag to the leader once the new state is durable.
     this.#replica.saveHardState({ ...hardState, votedFor: from, suspect: false })
   }
 }

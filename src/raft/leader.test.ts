@@ -1,5 +1,5 @@
-// Event-level tests of one leader: check-quorum (thesis 6.2), leadership transfer (thesis 3.10), retries of deferring followers, and
-// how it handles reported log start offsets (law R10) and suspects (law R5).
+// Event-level tests of one leader: check-quorum (thesis 6.2), leadership transfer (thesis 3.10), retries of followers that deferred
+// an append, reported log start offsets (law R10) and damaged followers (law R5).
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'

@@ -1,5 +1,6 @@
 // The leader's duties apart from progress tracking: it steps down without a quorum (thesis 6.2), transfers leadership (thesis 3.10),
-// retries followers that deferred, tells suspects that they have healed (law R5), and drives changes of voters (law R7).
+// retries followers that deferred an append, tells damaged followers when they have recovered (law R5), and drives changes of voters
+// (law R7).
 
 import { asOffset, type NodeId } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
@@ -13,8 +14,8 @@ import type { RaftTiming } from './timing.ts'
 import { VoterChange } from './voter-change.ts'
 
 /**
- * The factor by which the check-quorum timeout grows while followers are reachable. Their disks may be slow, which a new leader would
- * not fix.
+ * The check-quorum timeout is multiplied by this factor while a majority is reachable but silent. The likely cause is slow follower
+ * disks, and electing a new leader would not help with that.
  */
 const REACHABLE_TIMEOUT_FACTOR = 10
 
@@ -46,7 +47,10 @@ export type LeaderExit =
 export class RaftLeader<B extends BatchRef> {
   readonly tracker: ProgressTracker<B>
   readonly #change: VoterChange<B>
-  /** Set until a joint start that this leader introduced commits: the log end before that start, and the deadline for withdrawing it. */
+  /**
+   * Set while this leader's new joint configuration is uncommitted. Holds the log end before that entry, and the deadline after which
+   * the entry is rolled back.
+   */
   #introduced: { readonly after: Position; readonly untilMs: number } | undefined
   readonly #replica: Replica<B>
   readonly #timing: RaftTiming
@@ -56,10 +60,10 @@ export class RaftLeader<B extends BatchRef> {
   /** The extended deadline, which applies while a majority is reachable but has not yet responded. */
   #answersUntilMs = Infinity
   #deferredUntilMs = Infinity
-  /** The highest log start offset that any replica has acknowledged, which an earlier leader must have set (law R10). */
+  /** The highest log start offset reported by any follower. It may come from an earlier leader, and this leader adopts it (law R10). */
   #logStartHeard = asOffset(0)
 
-  /** Must be called before the epoch start is appended. */
+  /** Construct the leader before appending its epoch start, because the constructor reads the previous log end. */
   constructor({ replica, voters, learners, up, timing, mayLead, nowMs }: LeaderOptions<B>) {
     this.#replica = replica
     this.#timing = timing
@@ -83,7 +87,7 @@ export class RaftLeader<B extends BatchRef> {
     return this.#transfer !== undefined
   }
 
-  /** Appends are paused for a change of voters. */
+  /** True while appends are paused for a change of voters. */
   get changingVoters(): boolean {
     return this.#change.isDraining || this.#introduced !== undefined
   }
@@ -107,9 +111,9 @@ export class RaftLeader<B extends BatchRef> {
   }
 
   /**
-   * Steps down. An uncommitted joint start that this leader introduced is truncated, because otherwise this replica could not be
-   * elected without the new set. That is safe because only this leader could have counted its own copy, and it has not: the result
-   * equals a crash before the start was synced.
+   * Steps down. If this leader appended a joint configuration that is still uncommitted, the entry is truncated, so that this replica
+   * can be re-elected without the new voters. This is safe because no commit has counted the entry, so the result is the same as a
+   * crash before the entry was synced.
    */
   #stepDown(): LeaderExit {
     if (this.#introduced !== undefined) this.#replica.cut(this.#introduced.after)
@@ -147,7 +151,8 @@ export class RaftLeader<B extends BatchRef> {
   mismatched(from: NodeId, message: AppendMismatch, nowMs: number): void {
     const { log } = this.#replica
     if (message.logStart <= log.end.offset) {
-      // Adopt the follower's log start offset, because its log cannot be reset below it. Everything below a log start offset is committed.
+      // Adopt the follower's log start offset if it is higher, because a follower cannot be reset to a lower one. All records below a
+      // log start offset are committed, so the commit advances too.
       this.#replica.setCommit(log.before(message.logStart))
       this.#replica.advanceLogStart(message.logStart)
     }
@@ -177,7 +182,7 @@ export class RaftLeader<B extends BatchRef> {
     this.#change.progressed(nowMs)
   }
 
-  /** Starts a leadership transfer, cancelling any change of voters. Does nothing unless the target is a reachable, non-suspect voter. */
+  /** Starts a leadership transfer and cancels any change of voters. Does nothing unless the target is a reachable, undamaged voter. */
   transfer({ to, urgent = false, nowMs }: Extract<RaftEvent<B>, { kind: 'transfer' }>): void {
     const follower = this.tracker.follower(to)
     if (follower?.isVoter !== true || follower.state === 'down' || follower.suspect) return

@@ -1,5 +1,5 @@
-// Tests of replicas whose local start is above the log start offset. A replica that has deleted local data still leads, votes and
-// knows every epoch since the log start offset.
+// Tests of replicas whose local log start offset is above the log start offset, as with tiered storage. Such a replica must still
+// lead, vote and know every epoch since the log start offset.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'

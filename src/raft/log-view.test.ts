@@ -12,7 +12,7 @@ import { at, term } from './testing/single.ts'
 
 const start = (epoch: number, offset: number): EpochStart => ({ epoch: term(epoch), start: asOffset(offset) })
 
-/** Epoch 1 from 0 to 6; epoch 2 got no data; epoch 4 from 6 to 9. */
+/** Builds a log with offsets 0 to 6 in epoch 1, an empty epoch 2, and offsets 6 to 9 in epoch 4. */
 const logView = (logStart = 0): LogView<BatchRef> =>
   new LogView(
     { logStart: asOffset(logStart), end: at(4, 9), epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]) },

@@ -1,6 +1,6 @@
-// The Raft core's view of the log: epochs, start and end, but no records. Every change also queues the matching operation for the
-// driver, so the log and this view never diverge. The view ignores the local start: records between the log start offset and the
-// local start are still part of the log, and their epochs are known.
+// The Raft core's view of the log: its epochs, start and end, but no records. Every change also queues the matching operation for the
+// driver, so the log and this view never diverge. Records that were deleted locally but are above the log start offset still count as
+// part of the log.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type Offset } from '../base/brand.ts'
@@ -44,7 +44,7 @@ export class LogView<B extends BatchRef> {
     return this.#epochs
   }
 
-  /** Law R7: the configuration of the last epoch start, committed or not. */
+  /** The current voter configuration. As in Raft, this is the latest one in the log, whether or not it is committed (law R7). */
   get voters(): VoterSet {
     const { entries } = this.#epochs
     return entries[entries.length - 1]?.voters ?? this.#initialVoters
@@ -91,7 +91,10 @@ export class LogView<B extends BatchRef> {
     )
   }
 
-  /** The greatest position that both logs hold (by log matching, an epoch that both have starts at the same offset). */
+  /**
+   * Returns the last position that this log and `other` share, or undefined if there is none. By the log matching property, an epoch
+   * that is in both logs starts at the same offset in both.
+   */
   commonWith(other: {
     readonly end: Position
     readonly epochs: readonly EpochStart[]
@@ -108,7 +111,7 @@ export class LogView<B extends BatchRef> {
     return { epoch: NO_EPOCH, offset: asOffset(0) }
   }
 
-  /** Without `voters` the epoch inherits the configuration. */
+  /** Starts a new epoch at the log end. If `voters` is omitted, the epoch keeps the previous voter configuration. */
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
     const configured = voters === undefined ? {} : { voters }
     this.#epochs.add({ epoch, start: this.#end.offset, ...configured })

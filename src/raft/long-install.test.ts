@@ -14,6 +14,5 @@ test('a leader does not step down while its only follower is receiving an instal
   single.receive(2, { kind: 'mismatch', term: term(2), prev: at(1, 6), ...empty })
   const plan = single.next(2)
   assert.equal(plan?.kind, 'install')
-  // The install's chunks are in flight. The driver calls `sent` only with the last one.
   assert.equal(single.raft.deadlineMs, Infinity, 'it would resign, and the install begin anew')
 })

@@ -1,5 +1,5 @@
-// The messages between the replicas of a Raft group. Votes and acknowledgements have a `Promised` type, which can be created only
-// once what they promise is durable (law R2, `durability.ts`).
+// The messages between the replicas of a Raft group. Votes and acknowledgements are sent as `Promised` values, which can be
+// created only once the state that they report is durable (law R2, `durability.ts`).
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
@@ -17,7 +17,7 @@ export interface PreVoteRequest {
   readonly kind: 'pre-vote'
   /** The term that the sender would begin. */
   readonly term: LeaderEpoch
-  /** The sender's accepted log end. */
+  /** The sender's log end, including entries that are not yet durable. */
   readonly end: Position
 }
 
@@ -30,16 +30,19 @@ export interface PreVoteReply {
   readonly granted: boolean
 }
 
-/** RequestVote (thesis 3.4). Promises that the candidate's own vote in `term` is durable. */
+/** RequestVote (thesis 3.4). Sent only after the candidate's own vote in `term` is durable. */
 export interface VoteRequest {
   readonly kind: 'vote'
   readonly term: LeaderEpoch
   readonly end: Position
-  /** A random id of this candidacy, because a damaged candidate may unknowingly campaign twice in one term (law R5). */
+  /**
+   * A random id for this election attempt. A candidate that lost its state may campaign twice in one term, and must not mix up the
+   * votes (law R5).
+   */
   readonly candidacy: number
 }
 
-/** Promises that this vote is durable. */
+/** Grants a vote. Sent only after the vote is durable. */
 export interface VoteGrant {
   readonly kind: 'vote-grant'
   readonly term: LeaderEpoch
@@ -55,8 +58,8 @@ export interface VoteRefusal {
 }
 
 /**
- * AppendEntries (thesis 3.5) over positions (law R1): after `prev` come the epoch starts, all at `prev.offset`, then the
- * batches, all of the last epoch named. Both may be empty.
+ * AppendEntries (thesis 3.5, law R1). The follower appends `starts` directly after `prev`, and then `batches`, which all belong to
+ * the resulting last epoch. Both lists may be empty.
  */
 export interface AppendRequest<B extends BatchRef> {
   readonly kind: 'append'
@@ -69,21 +72,21 @@ export interface AppendRequest<B extends BatchRef> {
   readonly logStart: Offset
   /** Requests a response even if nothing new became durable. */
   readonly probe: boolean
-  /** The leader's confirmation round for healing suspects (law R5). The acknowledgement echoes it. */
+  /** A counter that the acknowledgement echoes. It tells the leader which responses were sent after a damaged replica rejoined (law R5). */
   readonly round: number
 }
 
-/** Promises that everything up to `durable` is durable here, and that `term` is. */
+/** Acknowledges an append. Sent only after `term` and the log up to `durable` are durable on the sender. */
 export interface AppendAck {
   readonly kind: 'ack'
   readonly term: LeaderEpoch
   readonly durable: Position
-  /** The end of the prefix verified against this leader in this term. It may not be durable yet. */
+  /** The position up to which the sender's log is known to match this leader's. These entries may not be durable yet. */
   readonly accepted: Position
   /** The sender's durable log start offset. */
   readonly logStart: Offset
   readonly round: number
-  /** The sender is a suspect: it reports its position, but must not count towards a quorum (law R5). */
+  /** True if the sender may have lost acknowledged data. Its position must then not count towards a quorum (law R5). */
   readonly suspect: boolean
   /**
    * The `tombstonesRemovedBelow` of the install with which this leader durably reset the sender's log, or 0 if there was none (law
@@ -110,8 +113,9 @@ export interface AppendDeferred {
 }
 
 /**
- * InstallSnapshot: resets the follower's log to a point from which the leader can replicate (law R10). It is sent if that log ends
- * below the leader's local start, has nothing in common above it, or ends where the leader has removed tombstones.
+ * InstallSnapshot: resets the follower's log to a point from which the leader can replicate (law R10). It is sent when the leader no
+ * longer has the follower's next records on disk, when the logs have no common position, or when the leader has removed tombstones
+ * that the follower has not received.
  */
 export interface InstallRequest {
   readonly kind: 'install'
@@ -126,7 +130,10 @@ export interface InstallRequest {
   readonly epochs: readonly EpochStart[]
   /** A follower whose log holds this position keeps its log. The position is committed, and at or above `begin`. */
   readonly keep: Position
-  /** The leader's value. The follower adopts it, because the records that it will receive lack those tombstones. */
+  /**
+   * The offset below which the leader's compaction may have removed tombstones. The follower adopts it, because it will receive the
+   * compacted records.
+   */
   readonly tombstonesRemovedBelow: Offset
   /** The snapshot that gives the state machine the effect of the records below `begin`, or undefined if it needs none. */
   readonly snapshot: SnapshotPart | undefined
@@ -143,12 +150,15 @@ export interface SnapshotPart {
   readonly from: number
 }
 
-/** Tells a suspect that it is healed, provided that it durably holds `at` (law R5). */
+/** Tells a damaged replica that it may vote again, provided that its log is durable up to `at` (law R5). */
 export interface ClearSuspectRequest {
   readonly kind: 'clear'
   readonly term: LeaderEpoch
   readonly at: Position
-  /** The round that the leader started when the suspect returned. The request applies only to that return, not to a later one. */
+  /**
+   * The round that the leader started when the damaged replica rejoined. The request is ignored if the replica has lost its log again
+   * since.
+   */
   readonly round: number
 }
 
@@ -177,7 +187,7 @@ export type SendImmediatelyMessage<B extends BatchRef> =
   | TimeoutNow
   | HigherTerm
 
-/** A message that may be sent only once what it promises is durable. */
+/** A message that may be sent only after the state that it reports is durable. */
 export type SendAfterSyncMessage = VoteRequest | VoteGrant | AppendAck
 
 export type Message<B extends BatchRef = BatchRef> = SendImmediatelyMessage<B> | SendAfterSyncMessage

@@ -9,7 +9,7 @@ import type { BatchRef, SendImmediatelyMessage } from './messages.ts'
 
 export class Outbox<B extends BatchRef> {
   #hardState: HardState | undefined
-  /** Allocated lazily, because there is usually at most one message and pushing onto an empty array reserves 17 elements. */
+  /** The messages to send. The array is created with its first message, because a push onto `[]` makes V8 allocate 17 slots. */
   #send: OutgoingRaftMessage<B>[] | undefined
   #committed: Position | undefined
   #roleChanged = false
@@ -33,7 +33,7 @@ export class Outbox<B extends BatchRef> {
     this.#roleChanged = true
   }
 
-  /** Always accompanied by a log operation in the same step. */
+  /** Flags a change of voters. The same step must also queue a log operation, or `take` would not report the flag. */
   votersChanged(): void {
     this.#votersChanged = true
   }

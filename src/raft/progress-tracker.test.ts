@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import { ACK, at, NOW, SingleReplicaHarness } from './testing/single.ts'
 
-/** Both followers hold the whole log, and have not been sent the commit. */
+/** Returns a leader whose followers both hold the whole log but have not yet been sent the commit position. */
 function leader(): SingleReplicaHarness {
   const single = new SingleReplicaHarness().lead()
   single.sync()

@@ -1,6 +1,6 @@
-// Tracks replication for one leader in one epoch: each follower's progress, the commit position, and which suspects have healed. Only
-// acknowledgements in the leader's own epoch advance the commit (law R2; thesis 3.6.2), and the leader counts itself under the same
-// rule. Learners are tracked too, but count in no quorum.
+// Tracks replication for one leader in one epoch: each follower's progress, the commit position, and the recovery of damaged
+// (suspect) followers. Only entries of the leader's own epoch are committed by counting replicas (law R2; thesis 3.6.2), and the
+// leader counts its own log only once it is durable. Learners are tracked too, but count in no quorum.
 
 import { assert } from '../base/assert.ts'
 import { type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
@@ -18,10 +18,10 @@ export class ProgressTracker<B extends BatchRef> {
   readonly #replica: Replica<B>
   readonly #up: ReadonlySet<NodeId>
   readonly #followers = new Map<NodeId, Progress>()
-  /** Incremented each time a suspect appears. Only responses to that round or a later one help to heal that suspect. */
+  /** Incremented whenever a damaged follower rejoins. Followers echo the round, which proves that a response was sent after the rejoin. */
   #round = 0
 
-  /** Must be called before the epoch start is appended, because followers most likely match the log up to that point. */
+  /** Construct the tracker before appending the epoch start, so that followers are first probed at the previous log end. */
   constructor(replica: Replica<B>, voters: VoterSet, up: ReadonlySet<NodeId>) {
     this.epoch = replica.term
     this.voters = voters
@@ -43,7 +43,7 @@ export class ProgressTracker<B extends BatchRef> {
     return this.#round
   }
 
-  /** This epoch's start is committed. */
+  /** True once the leader has committed the start of its own epoch. */
   get isEstablished(): boolean {
     return this.#replica.commit.epoch === this.epoch
   }
@@ -62,7 +62,7 @@ export class ProgressTracker<B extends BatchRef> {
     this.#followers.set(node, new Progress({ up: this.#up.has(node), next: log.end, isVoter }))
   }
 
-  /** The position that a majority of each set holds durably, if it is of this epoch: the commit. */
+  /** Returns the position that a majority of each voter set holds durably, or undefined if that position is not yet in this epoch. */
   committed(): Position | undefined {
     return this.#ownEpoch(this.voters.reachedByQuorum(this.#matchOf, comparePositions))
   }
@@ -72,7 +72,10 @@ export class ProgressTracker<B extends BatchRef> {
     return this.#logStartOn(this.voters, own)
   }
 
-  /** Law R10: a majority of the incoming set durably has this leader's log start, so its next leader learns it from the votes. */
+  /**
+   * Whether a majority of the new voters has durably stored this leader's log start offset, so that any future leader learns it from
+   * the votes (law R10).
+   */
   nextSetHasLogStart(): boolean {
     const { durability, log } = this.#replica
     return this.#logStartOn(this.voters.final, durability.logStart) >= log.logStart
@@ -82,12 +85,12 @@ export class ProgressTracker<B extends BatchRef> {
     return voters.reachedByQuorum((node) => this.#followers.get(node)?.logStart ?? own, ascending)
   }
 
-  /** Check-quorum: enough voters follow this leader and can be reached. Suspects do not count. */
+  /** Whether a quorum of voters is reachable and has responded to this leader (check-quorum). Damaged voters do not count. */
   get hasQuorum(): boolean {
     return this.voters.hasQuorum(this.#follows)
   }
 
-  /** Whether a quorum of non-suspect voters is reachable, even if they have not responded yet. */
+  /** Whether a quorum of undamaged voters is reachable, even if they have not responded yet. */
   get reachesQuorum(): boolean {
     return this.voters.hasQuorum((node) => this.#isReachable(node))
   }
@@ -102,7 +105,7 @@ export class ProgressTracker<B extends BatchRef> {
     return true
   }
 
-  /** How far the log may be sent to the follower. Law R7: a replica outside the configuration gets committed entries only. */
+  /** Returns the highest position that may be sent to the follower. Learners receive only committed entries (law R7). */
   sendLimit(node: NodeId, follower: Progress): Position {
     const { commit, log } = this.#replica
     if (!follower.isVoter) return commit
@@ -110,8 +113,9 @@ export class ProgressTracker<B extends BatchRef> {
   }
 
   /**
-   * A voter of the outgoing set that has the joint start can no longer elect a leader without the incoming set. So it gets the start
-   * only once a majority of the incoming set has it. A voter of both sets gets it once those voters would complete that majority.
+   * Whether the uncommitted joint configuration must be withheld from an old voter for now. Once old voters have that entry, they
+   * cannot elect a leader without the new voters, so it goes to a majority of the new voters first. A voter in both sets receives the
+   * entry as soon as such voters would complete that majority.
    */
   isHeldBack(node: NodeId): boolean {
     const [outgoing, incoming] = this.voters.sets
@@ -129,7 +133,7 @@ export class ProgressTracker<B extends BatchRef> {
     const follower = this.#followers.get(node)
     if (follower === undefined) return
     follower.up()
-    // The suspect may have been damaged again, so the confirmations for its previous return no longer count.
+    // A damaged follower may have lost data again while it was down, so restart its recovery in a new round.
     if (follower.suspicion !== undefined) follower.markSuspect(++this.#round)
   }
 
@@ -145,7 +149,7 @@ export class ProgressTracker<B extends BatchRef> {
       return
     }
     if (follower.suspicion !== undefined) {
-      // An acknowledgement from before the damage is void.
+      // Ignore an acknowledgement that the follower sent before it lost its data.
       if (message.round < follower.suspicion.round) return
       follower.suspicion = undefined
     }
@@ -156,26 +160,27 @@ export class ProgressTracker<B extends BatchRef> {
     const suspicion = follower.suspicion ?? follower.markSuspect(++this.#round)
     if (comparePositions(durable, suspicion.match) > 0) {
       suspicion.match = durable
-      // The suspect may have been too far behind to accept the last clear request, so send another.
+      // The follower may have ignored the last `ClearSuspectRequest` because it was too far behind, so allow another to be sent.
       suspicion.cleared = false
     }
     if (logStart > suspicion.logStart) suspicion.logStart = logStart
   }
 
-  /** Returns false if the response is out of date. */
+  /** Handles a follower's rejection of an append. Returns false if the rejection is outdated and was ignored. */
   mismatched(node: NodeId, message: AppendMismatch): boolean {
     const follower = this.#followers.get(node)
     if (follower === undefined) return false
     const isEmpty = message.end.offset <= message.logStart
     if (isEmpty) {
-      // The follower has lost its log, so treat this as a new return.
+      // The follower has lost its log, so forget its last reset and restart any recovery in a new round.
       follower.emptied()
       if (follower.suspicion !== undefined) follower.markSuspect(++this.#round)
     }
-    // Always handle an empty log, because that follower has forgotten the pending request and would send nothing else. A follower
-    // that is down is probed when it is up again.
+    // Ignore outdated rejections, unless the follower's log is empty: such a follower has forgotten the pending request and will send
+    // nothing else. A follower that is down is probed when it comes back.
     if (follower.state === 'down' || (!isEmpty && !follower.awaits(message.prev))) return false
-    // Count the follower for check-quorum now, because catching up may take long and a new leader would have to start over.
+    // A rejection already counts as a response for check-quorum. Otherwise the leader could step down during a long catch-up, which
+    // would restart it.
     follower.follows = true
     const common = this.#replica.log.commonWith(message)
     if (common === undefined) follower.mustInstall()
@@ -184,20 +189,21 @@ export class ProgressTracker<B extends BatchRef> {
   }
 
   /**
-   * Returns the suspects that have healed (law R5), each once per reported position. A suspect has healed when:
-   * - every other voter has responded in this epoch since it returned, so no candidate of a later epoch holds a vote that it forgot;
-   * - a majority of each set holds the commit without it; and
-   * - it holds that commit too.
+   * Returns the damaged followers that may be trusted again (law R5), each once per reported position. A follower qualifies when:
+   * - every other voter has responded in this epoch since it rejoined, so no later candidate holds a vote that it has forgotten;
+   * - a majority of each voter set, not counting this follower, holds the commit position; and
+   * - the follower holds that position too.
    */
   healedSuspects(): readonly HealedSuspect[] {
-    // No suspect has appeared in this epoch.
+    // Round 0 means that no follower has reported damage in this epoch.
     if (this.#round === 0) return NO_HEALED_SUSPECTS
     let found: HealedSuspect[] | undefined
     for (const [node, { suspicion, isVoter }] of this.#followers) {
       if (suspicion === undefined || suspicion.cleared) continue
       const at = suspicion.confirmed ?? this.#confirmedWithout(node, suspicion)
       if (at === undefined) continue
-      // A learner always trails the commit under load. No commit in this epoch depends on it, so the first confirmed one suffices.
+      // Fix a learner's target at the first confirmed commit, because under load a learner never catches up with the latest one. This
+      // is safe because learners count in no quorum.
       if (!isVoter) suspicion.confirmed = at
       if (comparePositions(suspicion.match, at) < 0) continue
       if (suspicion.logStart < this.#replica.log.logStart) continue
@@ -208,7 +214,7 @@ export class ProgressTracker<B extends BatchRef> {
     return found ?? NO_HEALED_SUSPECTS
   }
 
-  /** Whether every voter of both sets, other than the suspect, has responded to `round` (law R5). */
+  /** Whether every voter of both sets, except the damaged node `suspect`, has responded to `round` (law R5). */
   hasSeenAllVoters(suspect: NodeId, round: number): boolean {
     for (const [node, follower] of this.#followers) {
       if (follower.isVoter && node !== suspect && follower.round < round) return false
@@ -223,8 +229,8 @@ export class ProgressTracker<B extends BatchRef> {
     return at !== undefined && comparePositions(at, this.#replica.commit) >= 0 ? at : undefined
   }
 
-  // The only voter without a `Progress` is the leader itself. `#matchOf` and `#follows` are fields so that an acknowledgement
-  // allocates no closure.
+  // `#matchOf` and `#follows` are arrow function fields, so that passing them as callbacks allocates no closure per acknowledgement.
+  // In both, a voter without a `Progress` entry is the leader itself.
 
   readonly #matchOf = (voter: NodeId): Position => this.#followers.get(voter)?.match ?? this.#ownMatch
 
@@ -248,7 +254,7 @@ export class ProgressTracker<B extends BatchRef> {
   }
 }
 
-/** A suspect that is healed provided that it holds `at`. */
+/** A damaged follower that may be trusted again once its log is durable up to `at`. */
 export interface HealedSuspect {
   readonly node: NodeId
   readonly at: Position

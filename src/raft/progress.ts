@@ -1,8 +1,8 @@
 // The leader's view of one follower's replication progress in one epoch.
 //
-// Invariant: `next` ≤ the leader's log end. `match` was acknowledged as durable and never moves back, except for a suspect (law R5)
-// or after a log reset (law R10; the discarded entries are committed without that replica). `next` is where the logs are assumed to
-// agree; in state `probe` it is a guess and may be too high or too low.
+// Invariant: `next` ≤ the leader's log end. `match` was acknowledged as durable, and moves back only if the follower reports data
+// loss (law R5) or its log is reset (law R10). `next` is where the logs are assumed to agree; in state `probe` it is a guess and may
+// be too high or too low.
 
 import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
@@ -27,8 +27,8 @@ export class Progress {
   /** The position to send from. Everything before it has been sent, or the follower already has it. */
   next: Position
   /**
-   * The position that the follower has verified in this epoch and made durable. `EMPTY_LOG_POSITION` before its first acknowledgement and
-   * while it is a suspect.
+   * The position up to which the follower's log is durable and matches the leader's. `EMPTY_LOG_POSITION` before the follower's first
+   * acknowledgement in this epoch, and while it is recovering from data loss.
    */
   match: Position = EMPTY_LOG_POSITION
   /** In `probe` and `install`, the position of the outstanding request. Undefined if none has been sent. */
@@ -38,21 +38,24 @@ export class Progress {
   logStartSent: Offset = asOffset(0)
   /** The follower's durable log start offset. */
   logStart: Offset = asOffset(0)
-  /** True if the follower has acknowledged in this epoch since it was last unreachable, i.e. under its current boot id (law R8). */
+  /** True if the follower has acknowledged an append in this epoch since it was last unreachable (law R8). */
   answered = false
-  /** Like `answered`, but a mismatch also counts. Used for check-quorum only, because earlier acknowledged entries may be lost. */
+  /**
+   * Like `answered`, but also set by a rejected append. It is used only for check-quorum, because a rejection does not prove that the
+   * follower still has its data.
+   */
   follows = false
   roundSent = 0
   /** The latest round that the follower has responded to. */
   round = 0
   /**
-   * The `tombstonesRemovedBelow` of this leader's last durable reset of the follower, which holds only entries sent since then (law
-   * R10).
+   * The `tombstonesRemovedBelow` of the last install with which this leader durably reset the follower's log, or 0 if there was none
+   * (law R10).
    */
   begunBelow: Offset = asOffset(0)
   /** The highest `begunBelow` that the follower has reported since it was last unreachable. A response with a lower value is stale. */
   #reportedBegunBelow: Offset = asOffset(0)
-  /** Set from when the follower reports that it is a suspect until it reports that it is healed (law R5). */
+  /** The recovery state of a follower that reported possible data loss. Undefined for a healthy follower (law R5). */
   suspicion: SuspectProgress | undefined
 
   constructor(options: { readonly up: boolean; readonly next: Position; readonly isVoter: boolean }) {
@@ -73,9 +76,10 @@ export class Progress {
     this.waiting = undefined
   }
 
-  /** Probes from the end of the last message sent. The response shows whether the follower has it. */
+  /** Handles the follower becoming reachable again, by probing whether it received the last message sent. */
   up(): void {
-    // A late message from the follower's previous process must not make the new process's responses look stale.
+    // Clear the value, because a late message from before the follower's restart may have set it, which would make new responses look
+    // stale.
     this.#reportedBegunBelow = asOffset(0)
     this.probe(this.next)
   }
@@ -109,7 +113,7 @@ export class Progress {
 
   /** Records that the follower has verified its log against this leader up to `upTo`. */
   accepted(upTo: Position): void {
-    // An acknowledgement that was already in flight does not answer a probe that has not been sent.
+    // Ignore the acknowledgement if no request has been sent since the last state change, because it must answer an older request.
     if (this.waiting === undefined) return
     this.answered = true
     this.follows = true
@@ -118,8 +122,8 @@ export class Progress {
   }
 
   /**
-   * Records a reported log reset, which voids earlier acknowledgements (law R10). Returns false if the response predates the last
-   * reset.
+   * Records the log reset reported in a response. A new reset invalidates the follower's earlier acknowledgements (law R10). Returns
+   * false if the response was sent before the latest reset.
    */
   recordReset(below: Offset): boolean {
     if (below < this.#reportedBegunBelow) return false
@@ -131,20 +135,26 @@ export class Progress {
     return true
   }
 
-  /** Records that the follower's log is empty. It may have forgotten its last reset, so it must be reset again (laws R5, R10). */
+  /**
+   * Records that the follower's log is empty. The leader forgets any earlier reset, so that it sends a new install if one is needed
+   * (laws R5, R10).
+   */
   emptied(): void {
     this.begunBelow = asOffset(0)
-    // A learner may have been deleted and created again within this epoch.
+    // Forget a learner's match position too, because the learner may have been deleted and recreated within this epoch.
     if (!this.isVoter) this.match = EMPTY_LOG_POSITION
   }
 
-  /** Records the durable position and log start offset of a non-suspect follower. */
+  /** Records the durable position and log start offset that a healthy follower acknowledged. */
   durable({ durable, logStart }: AppendAck): void {
     if (comparePositions(durable, this.match) > 0) this.match = durable
     if (logStart > this.logStart) this.logStart = logStart
   }
 
-  /** Marks the follower as a suspect and voids its earlier acknowledgements (law R5). Confirmations count from `round` on. */
+  /**
+   * Marks the follower as having possibly lost data, and discards its earlier acknowledgements (law R5). Only responses from `round`
+   * on count towards its recovery.
+   */
   markSuspect(round: number): SuspectProgress {
     this.match = EMPTY_LOG_POSITION
     this.logStart = asOffset(0)
@@ -170,16 +180,16 @@ export class Progress {
   }
 }
 
-/** The leader's state for healing a suspect after one of its returns (law R5). */
+/** The leader's record of a damaged follower's recovery. It starts over each time the follower rejoins (law R5). */
 export interface SuspectProgress {
-  /** Responses to this round or a later one were sent after the suspect returned. */
+  /** Responses that echo this round or a later one were sent after the damaged follower rejoined. */
   readonly round: number
-  /** The durable position that the suspect reports. */
+  /** The durable position that the damaged follower last reported. */
   match: Position
   logStart: Offset
-  /** For a learner: the first commit that was confirmed after its return. */
+  /** For a learner, the commit position that it must reach to be trusted again. */
   confirmed?: Position
-  /** True once the suspect has been sent a `ClearSuspectRequest`. */
+  /** True once the follower has been sent a `ClearSuspectRequest`. */
   cleared: boolean
 }
 

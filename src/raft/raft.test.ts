@@ -1,4 +1,4 @@
-// Event-level tests of one replica, for faults that tests of whole groups rarely show because the other replicas mask them.
+// Event-level tests of a single replica. They cover bugs that tests of whole groups tend to miss, because the other replicas mask them.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -159,7 +159,6 @@ test("R1: a later local epoch is truncated where the leader's epoch continues", 
   const single = new SingleReplicaHarness()
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts })
-  // No other replica has that epoch start, and the leader of epoch 3 has more records of epoch 1.
   const batches = [batch(6, 8)]
   const { log } = single.receive(3, { ...APPEND, term: term(3), batches })
   assert.deepEqual(log, [

@@ -27,7 +27,7 @@ export interface RaftOptions extends ReplicaOptions {
   readonly timing: RaftTiming
   /** Returns uniform numbers in [0, 1), to add jitter to election retries. */
   readonly random: () => number
-  /** Whether another voter is known to be eligible to lead. A new group waits only for such voters. */
+  /** Whether another voter is known to be eligible to lead. In a new group, this replica delays its election only for eligible voters. */
   readonly mayLead: (voter: NodeId) => boolean
   readonly nowMs: number
 }
@@ -64,24 +64,24 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#replica.voters
   }
 
-  /** This replica is a member of `voters`. */
+  /** Whether this replica is a member of `voters`. */
   get isVoter(): boolean {
     return this.#replica.isVoter()
   }
 
-  /** The epoch of the commit and its configuration; undefined while no epoch start is known to be committed. */
+  /** The epoch and voter configuration at the commit position, or undefined if no epoch start is known to be committed. */
   get committedVoters(): { readonly epoch: LeaderEpoch; readonly voters: VoterSet } | undefined {
     const { commit, log } = this.#replica
     const { epoch } = commit
     return epoch >= 0 && log.hasEpoch(epoch) ? { epoch, voters: log.votersIn(epoch) } : undefined
   }
 
-  /** See `HardState.floor`. */
+  /** The minimum log end that a candidate needs to get this replica's vote (see `HardState.floor`). */
   get floor(): Position | undefined {
     return this.#replica.hardState.floor
   }
 
-  /** Appends are paused for a change of voters, after which this replica expects to lead. */
+  /** True while appends are paused for a change of voters. This replica expects to be leader again afterwards. */
   get changingVoters(): boolean {
     return this.#roles.changingVoters
   }
@@ -130,7 +130,10 @@ export class Raft<B extends BatchRef = BatchRef> {
     return this.#tracker?.followers ?? NO_FOLLOWERS
   }
 
-  /** Leader only. Returns the log start offset that a majority of each set has made durable (law R10). `own` is this node's durable one. */
+  /**
+   * Returns the log start offset that a majority of each voter set has made durable (law R10). `own` is this replica's durable log
+   * start offset. Only a leader may call this.
+   */
   logStartOnMajority(own: Offset): Offset {
     const tracker = this.#tracker
     assert(tracker !== undefined, 'only a leader counts log starts')
@@ -154,12 +157,12 @@ export class Raft<B extends BatchRef = BatchRef> {
   }
 
   /**
-   * Plans an install for a follower that has the log but lacks the state machine snapshot for the records below the leader's local
-   * start.
+   * Plans an install for a follower whose log is fine, but which needs a state machine snapshot for records that the leader no longer
+   * has on disk.
    */
   startPlan(local: LocalLogBounds): InstallPlan {
     const { log, commit } = this.#replica
-    // The receiver may be a learner, which gets no uncommitted epoch start.
+    // Limit the install to committed epochs, because the receiver may be a learner. The log's first epoch is always included.
     const first = log.epochs.entries[0]?.epoch ?? commit.epoch
     return planInstallAtLocalStart({ log, local }, first > commit.epoch ? first : commit.epoch)
   }

@@ -1,5 +1,5 @@
-// Random schedules in which replicas delete committed local data independently, so that their local starts differ. Planted bugs prove
-// that the schedules can find faults.
+// Random schedules in which each replica deletes committed records from its disk independently, as with tiered storage. Injected bugs
+// check that the schedules can detect faults.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'

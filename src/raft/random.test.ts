@@ -27,7 +27,7 @@ test(`${SEEDS} random schedules are safe, and converge once healed`, () => {
   assert.ok(committed > 10 * SEEDS, `only ${committed} batches were committed`)
 })
 
-/** Regression seeds, in which a follower that discarded its log was no longer replicated to or never healed. */
+/** Seeds that once exposed bugs, in which a follower that had discarded its log never recovered. */
 const FOUND = [1747, 3710, 8226, 304_602, 307_446, 309_132]
 
 test('regression seeds pass', () => {

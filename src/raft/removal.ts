@@ -1,12 +1,12 @@
-// When a replica that is no longer a voter may delete its data, and what it must remember afterwards (law R7).
+// Decides when a replica that was removed from its group may delete its data, and which state it must keep afterwards (law R7).
 
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type NodeId } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { HardState } from './durability.ts'
 
 /**
- * Whether a removed replica may delete its data. `epoch` has a committed start, and its configuration, as recorded by the controller,
- * excludes this replica. A log that ends in a later epoch may belong to a voter again.
+ * Whether a removed replica may delete its data. `epoch` is a committed epoch whose voters exclude the replica. If the replica's log
+ * reaches a later epoch, the replica may have been added back, so the data must stay.
  */
 export function mayDeleteReplica(logEnd: Position, epoch: LeaderEpoch): boolean {
   return logEnd.epoch <= epoch
@@ -21,12 +21,12 @@ export interface ReplicaRemoval {
 }
 
 /**
- * Returns the hard state that a replica starts with if it is recreated in this directory. The floor keeps it from electing a
- * candidate that has not heard of the removal, and the term from acknowledging such a leader's entries. Its vote in that term is
+ * Returns the hard state to keep after a replica is deleted, in case it is recreated in this directory. `floor` stops it from voting
+ * for a candidate that does not know of the removal, and `term` stops it from following such a leader. Its vote in that term is
  * marked as used.
  */
 export function replicaTombstoneOf({ self, epoch, hardState }: ReplicaRemoval): HardState {
-  // A log ends at or above (epoch, 0) exactly if it ends at or above that epoch's start.
+  // Positions compare by epoch first, so offset 0 can stand in for the epoch's actual start offset.
   const start = { epoch, offset: asOffset(0) }
   const earlier = hardState?.floor
   return {

@@ -39,7 +39,7 @@ export class Replica<B extends BatchRef> {
     this.log = new LogView(log, voters)
     this.durability = new DurableStateTracker({ log: log.end, logStart: log.logStart, hardState })
     this.#hardState = hardState
-    // Only committed records are ever deleted locally, so everything below the local start is committed.
+    // Only committed records are ever deleted from disk, so the commit position starts at the local log start offset.
     this.#commit = this.log.before(asOffset(log.localStart))
   }
 
@@ -63,12 +63,12 @@ export class Replica<B extends BatchRef> {
     return this.log.voters
   }
 
-  /** Law R7: this directory is a member of the configuration that its own log ends with. */
+  /** Whether this node, with this data directory, is a voter in the latest configuration in its own log (law R7). */
   isVoter(): boolean {
     return this.voters.includes({ nodeId: this.self, directoryId: this.#directoryId })
   }
 
-  /** True if the log ends in a joint epoch and an epoch start with that same pair of sets is committed. */
+  /** Whether the current configuration is a joint one and the first entry that introduced it is committed. */
   isJointCommitted(): boolean {
     const { voters, epochs } = this.log
     if (!voters.isJoint) return false
@@ -82,7 +82,10 @@ export class Replica<B extends BatchRef> {
     return floor !== undefined && comparePositions(logEnd, floor) < 0
   }
 
-  /** `to` must be committed. The hard state is journaled before the step's log operations, so the floor precedes the reset. */
+  /**
+   * Raises `HardState.floor` to `to`, which must be committed. The hard state is saved before the step's log operations, so the floor
+   * is durable before any log reset.
+   */
   raiseFloor(to: Position): void {
     const { floor } = this.#hardState
     if (floor !== undefined && comparePositions(to, floor) <= 0) return

@@ -110,7 +110,6 @@ test('a replica that votes for another abandons its own election and waits for t
   const single = new SingleReplicaHarness()
   single.tick()
   assert.equal(single.raft.role, 'pre-candidate')
-  // A peer that becomes reachable makes its election due immediately.
   single.up(2)
   assert.equal(single.raft.deadlineMs, NOW)
   single.receive(2, { kind: 'vote', term: term(1), end: at(1, 6), candidacy: 7 })

@@ -99,7 +99,7 @@ export class Roles<B extends BatchRef> {
     return this.#role === 'leader' && this.#replica.commit.epoch === this.#term
   }
 
-  /** Appends are paused for a change of voters, after which this replica expects to lead. */
+  /** True while appends are paused for a change of voters. This replica expects to be leader again afterwards. */
   get changingVoters(): boolean {
     if (this.#role === 'candidate') return this.#planned?.term === this.#term
     return this.#asLeader?.changingVoters ?? false
@@ -130,7 +130,7 @@ export class Roles<B extends BatchRef> {
       if (exit?.kind === 'campaign') this.#campaignFor(exit.voters, nowMs)
       else if (exit !== undefined) this.#becomeFollower(this.#term, undefined, nowMs)
     } else if (this.#elections.hasPendingVote || (this.#role === 'candidate' && !this.#elections.requested)) {
-      // A vote is not durable yet: another election would only wait for the same disk.
+      // This replica's vote is still being fsynced. Postpone the election, because a new one would have to wait for the same slow disk.
       this.#timer.retry(nowMs)
     } else {
       this.#preVote(nowMs)
@@ -152,7 +152,7 @@ export class Roles<B extends BatchRef> {
     }
   }
 
-  /** Advances the leader's commit, and reports a role change if that establishes it. */
+  /** Advances the leader's commit position. Reports a role change when the leader first commits an entry of its own epoch. */
   #advance(nowMs: number): void {
     const wasEstablished = this.established
     this.#asLeader?.advance(nowMs)
@@ -168,10 +168,10 @@ export class Roles<B extends BatchRef> {
 
   #preVote(nowMs: number): void {
     if (this.#fit) this.#timer.backOff(nowMs)
-    // No election is attempted, so do not back off. The replica should campaign soon after it is eligible again.
+    // An ineligible replica retries without backoff, so that it campaigns soon after it becomes eligible again.
     else this.#timer.retry(nowMs)
-    // The presumed leader never announced its epoch. Drop it so that others can get this replica's pre-vote, even if it cannot
-    // campaign itself.
+    // The election timer fired, so forget the current leader, which never confirmed its epoch by heartbeat. This lets this replica
+    // grant pre-votes to others even if it cannot campaign itself.
     this.#setLeader(undefined)
     if (!this.#mayCampaign) return
     this.#setRole('pre-candidate')
@@ -200,21 +200,21 @@ export class Roles<B extends BatchRef> {
     this.#timer.retry(nowMs)
   }
 
-  /** Law R7: the leader ends its epoch to begin the next one with other voters. */
+  /** Makes the leader campaign for the next term, because the voters can change only at the start of an epoch (law R7). */
   #campaignFor(voters: VoterSet, nowMs: number): void {
     const { self, out } = this.#replica
     this.#campaign(nowMs)
     this.#planned = { term: this.#term, voters }
-    // Announce the new term now, because the vote requests wait for the disk. A follower that saw the leadership end meanwhile would
-    // start its own election.
+    // Announce the new term immediately, because the vote requests are delayed by an fsync. Otherwise a follower could notice that
+    // the leadership has ended and start a competing election.
     for (const voter of this.#replica.voters.nodes) {
       if (voter !== self) out.send(voter, { kind: 'higher-term', term: this.#term })
     }
   }
 
   /**
-   * The configuration for a new leader's epoch. Unless it planned a change, it keeps that of its log, so a joint epoch is followed by
-   * a joint epoch.
+   * Returns the voters for a newly elected leader's epoch: the planned voters if it campaigned to change them, and otherwise the
+   * latest configuration in its log, even a joint one.
    */
   votersOfNewEpoch(): VoterSet {
     return this.#planned?.term === this.#term ? this.#planned.voters : this.#replica.voters
@@ -239,7 +239,7 @@ export class Roles<B extends BatchRef> {
     const { log } = this.#replica
     this.#setRole('leader')
     this.#setLeader(this.#replica.self)
-    // Everything below a log start offset is committed, even if this replica did not know it.
+    // Adopt the highest log start offset from the votes. All records below a log start offset are committed, so advance the commit too.
     const { logStart } = this.#elections
     this.#replica.setCommit(log.before(logStart))
     this.#replica.advanceLogStart(logStart)
@@ -261,8 +261,8 @@ export class Roles<B extends BatchRef> {
   // Terms and roles
 
   /**
-   * Becomes a follower. The election timer stops only while the leader's node is up and announces the epoch (law R8). A leader known
-   * only from a message may have stepped down since, so without an announcement this replica starts an election after a timeout.
+   * Becomes a follower. The election timer stops only if the leader's node is up and its heartbeat lists this epoch (`claimed`, law
+   * R8). Otherwise the timer keeps running, because the sender of a Raft message may have stepped down since.
    */
   #becomeFollower(term: LeaderEpoch, leader: NodeId | undefined, nowMs: number, claimed = false): void {
     if (term > this.#term) {
@@ -281,7 +281,10 @@ export class Roles<B extends BatchRef> {
     else this.#timer.retry(nowMs)
   }
 
-  /** Discards the log and becomes a suspect, because the replica may have acknowledged the discarded entries (law R5). */
+  /**
+   * Discards the log and sets the `suspect` flag, which bars the replica from voting because it may have acknowledged the discarded
+   * entries (law R5).
+   */
   distrust(): void {
     assert(this.#asLeader === undefined, 'a leader does not forget its log')
     const { hardState } = this.#replica
@@ -291,8 +294,8 @@ export class Roles<B extends BatchRef> {
   }
 
   /**
-   * Clears the suspect flag after accepted data loss (law R5). Any forgotten promises were in lower terms. Like a vote, the new state
-   * counts only once it is durable.
+   * Lets a damaged replica vote again after an operator has accepted data loss (law R5). The new `term` is above any term in which
+   * the replica may have voted or acknowledged. The change takes effect once it is durable.
    */
   acceptLoss({ term, voters, nowMs }: Extract<RaftEvent<B>, { kind: 'accept-loss' }>): void {
     const hasLoss = this.#suspect || voters !== undefined
@@ -303,7 +306,7 @@ export class Roles<B extends BatchRef> {
       hardState.term === term && hardState.votedFor === undefined,
       () => `loss accepted in term ${term}, in which it may have voted`,
     )
-    // Clear the floor too, because its position may be among the lost entries.
+    // The new hard state omits `floor`, because the floor may refer to lost entries.
     const votedFor = voters === undefined ? undefined : this.#replica.self
     this.#replica.saveHardState({ term, votedFor, suspect: false })
     if (voters !== undefined) this.#replica.log.startEpoch(term, voters)
@@ -365,7 +368,7 @@ export class Roles<B extends BatchRef> {
   receive(from: NodeId, message: Message<B>, nowMs: number): void {
     switch (message.kind) {
       case 'pre-vote':
-        // A leader that sends a pre-vote for a later term has stepped down, even if its earlier appends have only just arrived.
+        // If the current leader requests a pre-vote for a later term, it must have stepped down, so stop treating it as leader.
         if (from === this.#leader && message.term > this.#term) this.loseLeader(nowMs)
         this.#elections.answerPreVote(from, message, this.#leader !== undefined)
         return

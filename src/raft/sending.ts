@@ -18,8 +18,8 @@ export interface LeaderSendState<B extends BatchRef> {
 }
 
 /**
- * Returns undefined if there is nothing to send now. A follower that has fallen behind retention or tombstone removal is switched to
- * `install`.
+ * Plans the next message to a follower, or returns undefined if there is nothing to send. Switches the follower to the `install`
+ * state if it needs records or tombstones that the leader has removed.
  */
 export function planNextSend<B extends BatchRef>(follower: Progress, leader: LeaderSendState<B>): SendPlan | undefined {
   switch (follower.state) {
@@ -68,8 +68,8 @@ function append<B extends BatchRef>(
 }
 
 /**
- * True if the follower's log ends below the leader's removed tombstones, so it would keep the records that they deleted (law R10).
- * False if the follower holds only what this leader sent after removing them.
+ * Whether the follower has missed tombstones that the leader has since removed, and so would keep deleted keys (law R10). This is not
+ * the case if the leader has reset the follower's log since the removal.
  */
 function lacksTombstones<B extends BatchRef>(
   { next, begunBelow }: Progress,
@@ -80,7 +80,7 @@ function lacksTombstones<B extends BatchRef>(
 
 function install<B extends BatchRef>(leader: LeaderSendState<B>): InstallPlan | undefined {
   const { log, limit } = leader
-  // An install needs an epoch start, and none may be sent yet.
+  // An install must contain an epoch start, so wait until `limit` allows the first one to be sent.
   if (limit.epoch < log.epochs.entries[0]!.epoch) return undefined
   const plan = planInstallAtLocalStart(leader, limit.epoch)
   const { tombstonesRemovedBelow } = plan
@@ -90,7 +90,7 @@ function install<B extends BatchRef>(leader: LeaderSendState<B>): InstallPlan | 
 
 type Beginning<B extends BatchRef> = Pick<LeaderSendState<B>, 'log' | 'local'>
 
-/** The first offset that the leader can send. Storage may not have applied the latest log start offset yet, hence the maximum. */
+/** The first offset that the leader can send. Storage may lag behind the log start offset, so the larger of the two bounds applies. */
 const firstSendableOffset = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
   asOffset(Math.max(log.logStart, local.localStart))
 

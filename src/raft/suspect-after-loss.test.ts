@@ -1,5 +1,5 @@
-// Tests a suspect that had caught up to the commit before those entries were accepted as lost (law R5, decision 0023). Only such a
-// replica may discard entries that it knows to be committed.
+// Tests a damaged replica that holds committed entries which an operator then accepts as lost (law R5, decision 0023). This is the
+// only case in which a replica may discard entries that it knows to be committed.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// Tests of the commit rule (thesis 3.6.2) and of damage (law R5): which acknowledgements a leader counts or discards, and when a
-// replica that lost its state is healed.
+// Tests of the commit rule (thesis 3.6.2) and of data loss on a replica (law R5): which acknowledgements a leader counts, and when a
+// damaged replica is trusted again.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -123,7 +123,6 @@ test('R5: a suspect is not part of a quorum', () => {
 test("R5: a suspect's earlier acknowledgements no longer count", () => {
   const cluster = three()
   cluster.cut(1, 2)
-  // Acknowledged by node 3 while the leader itself had not synced.
   cluster.append(1)
   cluster.pump(1)
   deliverAll(cluster, { to: 3 })
@@ -163,7 +162,6 @@ test('R5: a message sent before the damage is ignored if it arrives afterwards',
 
 test('R5: the other replicas must hold the commit before a suspect heals, or its entries would be lost', () => {
   const cluster = three()
-  // Nodes 1 and 3 commit these entries, and node 2 later receives only some of them.
   cluster.cut(1, 2)
   cluster.append(1, 3)
   cluster.settle()
@@ -202,7 +200,7 @@ test("R5: every other voter must respond after the suspect's return, or a forgot
   const cluster = new Cluster({ voters: 5 })
   forgottenVote(cluster)
   assert.equal(cluster.node(4).durable.hardState.suspect, true)
-  // The forgotten vote makes node 5 leader. The entries that only nodes 1 and 2 hold were not committed.
+  // Node 5 wins with the vote that the damaged node forgot. No data is lost, because the entries on nodes 1 and 2 were never committed.
   assert.equal(cluster.core(5).role, 'leader')
   assert.deepEqual(cluster.core(1).commit, at(1, 0))
 })
@@ -234,7 +232,6 @@ test('R5: a healed replica cannot vote again in the term in which it was healed'
   cluster.connect(1, 3)
   cluster.settle()
   assert.equal(cluster.node(3).durable.hardState.votedFor, 1)
-  // A restart does not free the vote either.
   crashAndNotifyPeers(cluster, 3)
   cluster.start(3)
   const message = { kind: 'vote', term: asLeaderEpoch(1), end: at(1, 99), candidacy: 1 } as const
@@ -296,7 +293,7 @@ test('R5: a leader does not transfer leadership to a suspect', () => {
   assert.equal(cluster.core(1).acceptsAppends, true)
 })
 
-/** Node 3 was damaged and has caught up. Its `ClearSuspectRequest` is in flight. */
+/** Returns a cluster in which damaged node 3 has caught up, and the leader's `ClearSuspectRequest` to it is still in flight. */
 function aboutToBeTold(): Cluster {
   const cluster = three()
   cluster.append(1)
@@ -328,7 +325,7 @@ test('R5: the clear request is resent to a suspect that loses its log again befo
   assert.deepEqual(cluster.node(3).durable.end, cluster.core(1).end)
 })
 
-/** Node 3 has received its `ClearSuspectRequest`, but the change is not durable yet. */
+/** Returns a cluster in which node 3 has received its `ClearSuspectRequest` but has not yet synced the change. */
 function cleared(): Cluster {
   const cluster = three()
   damaged(cluster, 3)
@@ -359,7 +356,6 @@ test('R5: a replica that is cleared and disconnects before reporting it counts a
 
 test('R5: an idle leader learns that a replica has healed, despite acknowledgements sent before that was durable', () => {
   const cluster = cleared()
-  // Storage first reports a state in which the replica is still a suspect.
   cluster.durable(cluster.node(3))
   cluster.settle()
   assert.equal(suspicionOf(cluster, 3), undefined)
@@ -372,7 +368,6 @@ test('R5: replication resumes to a follower that discards its log before answeri
   cluster.settle()
   cluster.connect(1, 3)
   cluster.pump(1)
-  // Its term is not durable yet, so it does not acknowledge.
   deliverAll(cluster, { from: 1, to: 3 })
   assert.deepEqual(cluster.inFlight({ from: 3 }), [])
   cluster.distrust(3)
@@ -381,7 +376,7 @@ test('R5: replication resumes to a follower that discards its log before answeri
   assert.deepEqual(cluster.core(3).end, cluster.core(1).end)
 })
 
-/** Delivers all messages except those of `kind`. Clear requests travel separately from entries, so they can be delayed. */
+/** Delivers all messages except those of `kind`, to simulate a delay of those messages. */
 function settleWithout(cluster: Cluster, kind: string, enough: () => boolean = () => false): void {
   for (let rounds = 0; rounds < 1000 && !enough(); rounds++) {
     const next = cluster.inFlight().find(({ message }) => message.kind !== kind)

@@ -2,15 +2,15 @@
 
 export interface RaftTiming {
   /**
-   * The delay between successive candidates: a little over two journal commits and a round trip (architecture, "Liveness belongs to
-   * nodes").
+   * The delay between the election timeouts of successive voters: a little over two journal commits and a round trip (architecture,
+   * "Liveness belongs to nodes").
    */
   readonly rankStepMs: number
   /** Replaces `rankStepMs` in a new group, where a preferred voter may create its replica this much later than the others. */
   readonly firstStepMs: number
   /** The base delay before a failed election is retried. */
   readonly retryMs: number
-  /** How long a leader known only from a message may take to announce the group in its node's heartbeat (law R8). */
+  /** How long a follower waits for a new leader to list the group in its node heartbeat before starting an election (law R8). */
   readonly claimMs: number
   /** The check-quorum timeout, after which a leader without a quorum steps down. */
   readonly quorumMs: number

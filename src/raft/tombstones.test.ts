@@ -1,5 +1,5 @@
-// Tests of log resets (law R10). A follower whose log ends below the leader's removed tombstones would keep the deleted keys, so it
-// is reset.
+// Tests of log resets (law R10). A follower that missed tombstones which the leader has since compacted away must be reset, or it
+// would keep the deleted keys.
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
@@ -115,7 +115,6 @@ test('a crash after a reset loses only what was not durable', () => {
   deliverAll(cluster, { to: 3 })
   cluster.sync(3)
   deliverAll(cluster, { to: 1 })
-  // The next batch is lost in the crash.
   cluster.pump(1, { messages: 1, batches: 1 })
   deliverAll(cluster, { to: 3 })
   crashAndNotifyPeers(cluster, 3)
@@ -237,7 +236,6 @@ test('an install does not undo a local deletion: the follower reports its log st
   assert.equal(leader.raft.logStart, 3)
   leader.local = { ...leader.local, tombstonesRemovedBelow: asOffset(5) }
   const plan = leader.next(2)
-  // Storage has not applied the new log start offset yet.
   assert.equal(leader.local.localStart, 0)
   assert.ok(plan?.kind === 'install' && plan.logStart === 3 && plan.begin === 3)
 })

@@ -26,7 +26,7 @@ function ask(cluster: Cluster, to: readonly number[]): void {
   cluster.step(cluster.node(1), { kind: 'change-voters', to: votersOf(to), nowMs: cluster.nowMs })
 }
 
-/** Advances until node 1 has won the election and appended the joint start, but not yet sent it. */
+/** Runs the cluster until node 1 has been re-elected and has appended, but not yet sent, the joint configuration. */
 function beginJoint(cluster: Cluster, to: readonly number[]): void {
   ask(cluster, to)
   cluster.tick(1)
@@ -37,7 +37,7 @@ function beginJoint(cluster: Cluster, to: readonly number[]): void {
   assert.ok(cluster.core(1).role === 'leader' && cluster.core(1).voters.isJoint)
 }
 
-/** Lets time pass until a leader takes appends outside a joint epoch. */
+/** Runs the cluster until the change of voters has finished and a leader accepts appends. */
 function finish(cluster: Cluster): { leader: number; voters: string } {
   for (let round = 0; round < 50; round++) {
     cluster.settle()

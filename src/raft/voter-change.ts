@@ -34,10 +34,10 @@ export class VoterChange<B extends BatchRef> {
   readonly #tracker: ProgressTracker<B>
   readonly #timing: RaftTiming
   readonly #mayLead: (voter: NodeId) => boolean
-  /** Appends are paused until the log is committed; then the leader campaigns to begin an epoch with `voters`. */
+  /** Set while appends are paused so that the whole log can commit. The leader then campaigns to begin an epoch with `voters`. */
   #drain: { readonly voters: VoterSet; readonly untilMs: number } | undefined
   #deadlineMs = Infinity
-  /** After a failed attempt, no new drain pauses appends before this time. */
+  /** After a failed attempt, the leader does not pause appends again before this time. */
   #backoffUntilMs = 0
   /** Counts the leadership transfers that were tried, so that each one picks another successor. */
   #transfers = 0
@@ -72,21 +72,21 @@ export class VoterChange<B extends BatchRef> {
   }
 
   /**
-   * True if a start with this joint pair is committed, and a majority of C′ has the log start offset, so deleted records cannot
-   * reappear.
+   * Whether the leader may leave joint consensus. The joint configuration must be committed, and a majority of the new voters must
+   * have the log start offset, so that deleted records cannot reappear.
    */
   mayFinish(): boolean {
     return this.#replica.isJointCommitted() && this.#tracker.nextSetHasLogStart()
   }
 
-  /** Only a member of C′ begins an epoch of C′ alone. */
+  /** Whether this replica is one of the new voters. Only such a replica may begin the epoch that ends joint consensus. */
   isInNextSet(): boolean {
     return this.#tracker.voters.final.has(this.#replica.self)
   }
 
   /**
-   * Called when progress has changed. It only moves the deadline: the campaign begins in a later step, so that the driver responds to
-   * the committed appends while this replica still leads.
+   * Call this when replication has progressed. It only schedules a tick instead of campaigning at once, so that the driver can
+   * respond to the committed appends while this replica is still leader.
    */
   progressed(nowMs: number): void {
     const drain = this.#drain
@@ -114,7 +114,10 @@ export class VoterChange<B extends BatchRef> {
     return undefined
   }
 
-  /** Resumes appends. In a joint epoch the leader tries again later; otherwise the driver does. */
+  /**
+   * Cancels the attempt and resumes appends. In a joint epoch, the leader retries by itself. Otherwise the driver must request the
+   * change again.
+   */
   cancel(nowMs: number): void {
     if (this.#drain === undefined) return
     this.#drain = undefined
@@ -133,7 +136,7 @@ export class VoterChange<B extends BatchRef> {
     const { commit, log, self } = this.#replica
     if (comparePositions(commit, log.end) < 0) return false
     if (!voters.isJoint) return this.mayFinish()
-    // Wait until both sets have caught up, so that the new set has to fetch only the joint start while appends are paused.
+    // Wait until a majority of both voter sets has the whole log, so that committing the joint configuration pauses appends only briefly.
     return voters.hasQuorum((node) => {
       const match = this.#tracker.follower(node)?.match
       return node === self || (match !== undefined && comparePositions(match, log.end) >= 0)
@@ -144,7 +147,7 @@ export class VoterChange<B extends BatchRef> {
     return members.every(({ nodeId }) => this.#tracker.voters.has(nodeId) || this.#isReady(nodeId))
   }
 
-  /** Whether the node is reachable, is not a suspect, and durably holds this epoch's start. */
+  /** Whether the node is reachable, is undamaged, and has durably stored the start of this epoch. */
   #isReady(node: NodeId): boolean {
     const progress = this.#tracker.follower(node)
     if (progress === undefined || !progress.answered || progress.suspect) return false
@@ -154,7 +157,7 @@ export class VoterChange<B extends BatchRef> {
   #handOver(nowMs: number): VoterChangeStep | undefined {
     const successors = this.#tracker.voters.final.nodes.filter((node) => this.#isReady(node) && this.#mayLead(node))
     if (successors.length === 0) return this.#retryLater(nowMs)
-    // A failed transfer pauses appends for `transferMs`, so let them run equally long before the next attempt.
+    // A failed transfer pauses appends for `transferMs`. Wait twice that long, so that appends run for at least half of the time.
     this.#backoffUntilMs = nowMs + 2 * this.#timing.transferMs
     this.#deadlineMs = this.#backoffUntilMs
     return { kind: 'transfer', to: successors[this.#transfers++ % successors.length]! }

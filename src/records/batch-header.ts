@@ -7,11 +7,11 @@ import { assert } from '../base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 
 export const BASE_OFFSET_AT = 0
-/** int32: bytes of the batch after this field. */
+/** Position of the int32 length field, which counts the bytes of the batch that follow it. */
 export const BATCH_LENGTH_AT = 8
 export const LEADER_EPOCH_AT = 12
 export const MAGIC_AT = 16
-/** uint32: CRC-32C of everything from `ATTRIBUTES_AT` to the end of the batch. */
+/** Position of the uint32 CRC-32C, which covers everything from the attributes to the end of the batch. */
 export const CRC_AT = 17
 export const ATTRIBUTES_AT = 21
 export const LAST_OFFSET_DELTA_AT = 23
@@ -57,7 +57,7 @@ export function int32At(bytes: Uint8Array, at: number): number {
 export function int64At(bytes: Uint8Array, at: number): number {
   const high = int32At(bytes, at)
   const low = int32At(bytes, at + 4)
-  // Without floating-point arithmetic, V8 need not box a small value.
+  // If the value fits in 32 bits, return `low` directly. V8 would heap-allocate the result of floating-point arithmetic.
   return high === low >> 31 ? low : high * 0x1_0000_0000 + (low >>> 0)
 }
 
@@ -85,7 +85,7 @@ export function putInt64(bytes: Uint8Array, at: number, value: number): void {
 
 export const baseOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(int64At(bytes, at + BASE_OFFSET_AT))
 
-/** Bytes of the whole batch, header and length field included. Below `BATCH_HEADER_BYTES` in a damaged batch. */
+/** The size of the whole batch, including its header. A corrupt batch may report less than `BATCH_HEADER_BYTES`. */
 export const batchBytesAt = (bytes: Uint8Array, at: number): number =>
   int32At(bytes, at + BATCH_LENGTH_AT) + BATCH_LENGTH_OVERHEAD
 
@@ -94,7 +94,7 @@ export const leaderEpochAt = (bytes: Uint8Array, at: number): LeaderEpoch =>
 
 export const magicAt = (bytes: Uint8Array, at: number): number => int8At(bytes, at + MAGIC_AT)
 
-/** Unsigned, as `crc32c` gives it. */
+/** The batch's stored CRC as an unsigned integer, comparable with the result of `crc32c`. */
 export const crcAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + CRC_AT) >>> 0
 
 export const attributesAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + ATTRIBUTES_AT)
@@ -118,7 +118,7 @@ export const lastOffsetAt = (bytes: Uint8Array, at: number): Offset =>
 /** The offset after the batch. */
 export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(lastOffsetAt(bytes, at) + 1)
 
-/** Milliseconds since 1970; the delete horizon where `DELETE_HORIZON_BIT` is set. */
+/** The base timestamp in epoch milliseconds. If `DELETE_HORIZON_BIT` is set, this field holds the delete horizon instead. */
 export const baseTimestampAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + BASE_TIMESTAMP_AT)
 
 /**
@@ -134,7 +134,7 @@ export function maxTimestampAt(bytes: Uint8Array, at: number): number {
 /** The producer id, or -1 if the producer is not idempotent. It is rounded beyond ±2^53, which occurs only in copied batches. */
 export const producerIdAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + PRODUCER_ID_AT)
 
-/** The exact producer id. It is a bigint only beyond the safe integers, so equal ids are always equal map keys. */
+/** The exact producer id: a number if it is a safe integer, and a bigint otherwise. Each id thus has one representation as a map key. */
 export function exactProducerIdAt(bytes: Uint8Array, at: number): number | bigint {
   const producerId = producerIdAt(bytes, at)
   return Number.isSafeInteger(producerId) ? producerId : bigInt64At(bytes, at + PRODUCER_ID_AT)
@@ -205,7 +205,7 @@ export function* batchPositionsIn(bytes: Uint8Array): Generator<number, void, vo
   }
 }
 
-/** The summary of each of the concatenated batches, which must be whole and validated before. */
+/** Returns a summary of each of the concatenated batches, which must be complete and already validated. */
 export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
   if (wholeBatchBytesAt(bytes, 0) === bytes.length) return [summarizeBatch(bytes, 0)]
   const summaries: BatchSummary[] = []
@@ -222,7 +222,7 @@ export function stampBatches(bytes: Uint8Array, baseOffset: Offset, leaderEpoch:
     stampBatch(bytes, at, next, leaderEpoch)
     const summary = summarizeBatch(bytes, at)
     at += summary.bytes
-    // There is usually one batch, and summaries are long-lived, so avoid pushing onto an empty array, which allocates capacity for 17.
+    // Start with an array literal to save memory: there is usually one batch, and a push onto `[]` makes V8 allocate 17 slots.
     if (summaries === undefined) summaries = [summary]
     else summaries.push(summary)
     next = asOffset(summary.lastOffset + 1)

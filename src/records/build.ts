@@ -121,7 +121,7 @@ export class BatchBuilder {
   }
 }
 
-/** The records as one batch. There must be at least one. */
+/** Builds one batch from `records`, which must not be empty. */
 export function buildBatch(records: readonly NewRecord[], options: BatchOptions = {}): Uint8Array {
   const builder = new BatchBuilder()
   for (const record of records) builder.append(record)

@@ -139,7 +139,7 @@ test('truncation at any byte is detected', () => {
     const packed = compress(codec, bytes)
     for (let cut = 0; cut < packed.length; cut++) {
       const result = decompress(codec, packed.subarray(0, cut), MAX)
-      // A snappy stream that ends between chunks looks complete. The record count check catches that later.
+      // Framed snappy has no end marker, so the codec cannot detect a cut between two chunks.
       if (codec === 'snappy' && cut === 16) continue
       assert.equal(result.kind, 'corrupt', `${codec} cut to ${cut} of ${packed.length}`)
     }
@@ -255,7 +255,7 @@ test('thousands of tiny gzip members or zstd frames share one decoder and one ou
       const key = `${codec} ${part.toString('hex')}`
       return frames.get(key) ?? frames.set(key, compress(codec, part)).get(key)!
     })
-    // Node's own gunzip refuses the byte after the last member.
+    // The trailing bytes make Node's gunzip fail, which forces the member-by-member decoder to be used.
     const bytes = Buffer.concat(codec === 'gzip' ? [...streams, Uint8Array.of(7, 7)] : streams)
     const allocations = t.mock.method(Buffer, 'allocUnsafe')
     const result = decompress(codec, bytes, whole.length, 'lenient')
@@ -291,7 +291,6 @@ test('on an unknown version of Node, concatenated streams give the same results 
         ...damaged.flat().map((input) => decompress(codec, input, MAX, 'lenient')),
         ...[0, 5, 9_005, whole.length - 1].map((max) => decompress(codec, bytes, max, 'lenient')),
       ]
-      // The earlier failures leave no state behind.
       const last = decompress(codec, bytes, whole.length, 'lenient')
       assert.deepEqual(last, { kind: 'ok', bytes: whole })
       return results.map((result) => (result.kind === 'ok' ? result.bytes : result.kind))

@@ -35,14 +35,17 @@ export const codecOf = (id: number): Codec | undefined => CODECS[id]
  */
 export const UNCOMPRESSED_BYTES_MAX = 64 * 1024 * 1024
 
-/** The decompression limit for batches already in a log. They were checked on append, against the `max.message.bytes` of that time. */
+/** The decompression limit for batches that are already in a log. It is effectively unlimited, because their size was checked on append. */
 export const STORED_UNCOMPRESSED_BYTES_MAX = 0x7fff_ffff
 
 const GZIP_TRAILER_BYTES = 8
 const OUTPUT_CHUNK_BYTES_MIN = 16 * 1024
 const OUTPUT_CHUNK_BYTES_MAX = 1024 * 1024
 
-/** The zlib options for one of many streams. They use the smallest output chunk, because there may be thousands of tiny streams. */
+/**
+ * The zlib options for decoding one of several concatenated streams. The output chunk is small, because a batch may contain thousands
+ * of tiny streams.
+ */
 const smallChunkOptions = (input: Uint8Array, maxBytes: number) => ({
   ...zlibOptions(input, maxBytes),
   chunkSize: OUTPUT_CHUNK_BYTES_MIN,
@@ -167,7 +170,7 @@ function gzipHeaderEnd(bytes: Uint8Array, from: number): number {
   return at + (flags & 0x02)
 }
 
-/** Decompresses all zstd frames, because Node decodes only one per call. Nearly every batch has only one. */
+/** Decompresses all concatenated zstd frames. Node decodes only one frame per call, so any further frames are decoded in a loop. */
 function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(zstdDecompressSync(bytes, zlibOptions(bytes, maxBytes)))
   if (consumed === 0) throw corruptDataFault('zstd: the data contains no frame')

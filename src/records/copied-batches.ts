@@ -1,5 +1,5 @@
-// Checks the batches that a link or a restore copies from another log, bypassing Produce validation. Their records may be anything
-// that the source stored; only the header fields that storage and the transaction state rely on are checked (decision 0061).
+// Checks the batches that a cluster link or a restore copies from another log, bypassing Produce validation. The records are accepted
+// as the source stored them. Only the header fields that storage and transaction state rely on are checked (decision 0061).
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
@@ -9,7 +9,7 @@ import { BadBatchError, payloadCursor } from './read.ts'
 import { putCrc } from './rewrite.ts'
 import { isTimestampBeyondSafeRange } from './timestamps.ts'
 
-/** The highest log end offset of a copied log. It leaves an equally large range of safe integers for later produced records. */
+/** The highest offset that a copied log may reach. The other half of the safe integer range is left for records produced later. */
 export const COPIED_OFFSET_MAX = 2 ** 52
 
 /** Returns an error message unless the batches are intact, contiguous from offset `from`, and can all be copied. */
@@ -34,7 +34,7 @@ export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | 
   return at === 0 ? 'there is no batch' : undefined
 }
 
-/** Returns an error message if no log can hold the complete v2 batch at `at`. */
+/** Returns an error message if the v2 batch at `at` has header values that Chronik cannot store. */
 export function uncopyableProblem(bytes: Uint8Array, at: number): string | undefined {
   const fault = headerFault(bytes, at) ?? transactionFault(bytes, at)
   if (fault === undefined) return undefined
@@ -71,7 +71,7 @@ function transactionFault(bytes: Uint8Array, at: number): string | undefined {
 
 /**
  * Clamps each batch's maximum timestamp like `maxTimestampAt`, for clusters below `Level.WIDE_BATCH_HEADERS`. Returns the input if
- * nothing changes, or else a copy with new CRCs, so the caller must have verified the old ones.
+ * nothing changes, and otherwise a copy. The CRCs are recomputed, so the caller must verify them first.
  */
 export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   let result = batches
@@ -93,7 +93,7 @@ export function hasWideTimestamps(batches: Uint8Array): boolean {
       const cursor = payloadCursor(batches, at, STORED_UNCOMPRESSED_BYTES_MAX)
       while (cursor.next()) if (isTimestampBeyondSafeRange(baseMs, cursor.timestampDelta)) return true
     } catch (error) {
-      // Skip a malformed batch, because it is unreadable at every feature level.
+      // Ignore a malformed batch: no feature level can read it, so it does not require a higher one.
       if (!(error instanceof BadBatchError)) throw error
     }
   }

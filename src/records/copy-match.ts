@@ -1,6 +1,6 @@
 // Copy helpers for LZ77 codecs. A match may overlap its own output, in which case it repeats the bytes just written.
 
-/** Above this a block copy is faster than a loop over bytes. */
+/** From this length on, a block copy is faster than a byte-by-byte loop. */
 const BLOCK_COPY_BYTES_MIN = 48
 
 /** Appends `length` bytes at `to`, read from `distance` (≥ 1) bytes before it. The caller checked the bounds. */

@@ -149,7 +149,7 @@ test("setting a delete horizon keeps a batch's records, and happens only once", 
   )
 })
 
-/** A batch with a delete horizon, as feature level 2 writes it. These bytes must never change. */
+/** A batch with a delete horizon, in the on-disk format of feature level 2. These bytes must never change. */
 const TOLD =
   '00000000000001f40000004f000000030265ec7545004000000001000001941f297c00000000000000000affffffffffffff' +
   'ffffffffffffff000000021800f7efcbf2836500026101002000ebefcbf28365020262087465787400'

@@ -31,8 +31,8 @@ export interface FilterBatchResult {
 }
 
 /**
- * Returns the time after which the batch's tombstones may be removed, on the clock of the first replica that compacted it. Undefined
- * if unset.
+ * Returns the time after which the batch's tombstones may be removed, or undefined if it is not set. The first replica to compact the
+ * batch sets this time from its own clock.
  */
 export function deleteHorizonAt(bytes: Uint8Array, at: number): number | undefined {
   const isSaid = (header.attributesAt(bytes, at) & header.DELETE_HORIZON_BIT) !== 0
@@ -66,7 +66,8 @@ export function filterBatch(
     const hasValue = cursor.valueBytes >= 0
     if (!keep({ offset, timestampMs, key, hasValue })) continue
     const record = cursor.bytes.subarray(from, cursor.at)
-    // Store the corrected delta, because once records are removed, the deltas alone determine the offsets.
+    // Rewrite an invalid offset delta. The correction depends on the record's index in the batch, which changes when other records
+    // are removed.
     kept.push(delta === cursor.offsetDelta ? record : withOffsetDelta(record, delta))
     if (!hasValue) tombstones += 1
     maxTimestampMs = Math.max(maxTimestampMs, timestampMs)
@@ -96,12 +97,12 @@ export function markerWithDeleteHorizon(bytes: Uint8Array, at: number, horizonMs
   return sealBatch(head, Buffer.concat(rebased(head, [record], horizonMs)))
 }
 
-/** Copies the batch header. `slice` would not copy if `bytes` is a Buffer. */
+/** Copies the batch header. This avoids `slice`, which returns a view instead of a copy for a Buffer. */
 function headOf(bytes: Uint8Array, at: number): Uint8Array {
   return new Uint8Array(bytes.subarray(at, at + header.BATCH_HEADER_BYTES))
 }
 
-/** Puts the delete horizon in the place of the header's base timestamp, and returns the records with deltas that are relative to it. */
+/** Replaces the base timestamp in `head` with the delete horizon, and returns the records with their timestamp deltas adjusted to match. */
 function rebased(head: Uint8Array, records: readonly Uint8Array[], horizonMs: number): Uint8Array[] {
   const moved = records.map((record) => {
     const cursor = new RecordCursor(record, 0, record.length, 'lenient')

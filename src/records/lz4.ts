@@ -1,6 +1,6 @@
 // LZ4 as Kafka uses it: one frame with independent blocks. Anything else is rejected, because Kafka's `Lz4BlockInputStream` could not
-// read it. The format follows lz4_Frame_format.md and lz4_Block_format.md. The decoder is implemented here because it must limit its
-// output size and survive hostile input at no lasting cost.
+// read it. The format follows lz4_Frame_format.md and lz4_Block_format.md. Chronik has its own decoder so that it can limit the
+// output size and handle malicious input safely.
 
 import { corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
@@ -34,7 +34,10 @@ interface Frame {
   readonly contentBytes: number | undefined
 }
 
-/** Throws CodecFault. In lenient mode, ignores the content size, the content checksum and trailing bytes, like Kafka's reader. */
+/**
+ * Decompresses one LZ4 frame, or throws CodecFault. Lenient mode ignores the content size, the content checksum and trailing bytes,
+ * like Kafka's reader.
+ */
 export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
   const declared = readFrameHeader(bytes)
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
@@ -80,7 +83,7 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: S
   return out.subarray(0, written)
 }
 
-/** One frame with independent 64 KiB blocks and no checksums but the header's, as Java's producer writes it. */
+/** Compresses to one LZ4 frame as Java's producer does, with independent 64 KiB blocks and only a header checksum. */
 export function lz4Compress(bytes: Uint8Array): Uint8Array {
   const blocks = Math.ceil(bytes.length / BLOCK_BYTES)
   const out = new Uint8Array(bytes.length + blocks * 4 + 16)

@@ -1,5 +1,5 @@
-// Reads the records of batches, for the client's consumer, for state machines that replay their log, and for dumps. A linked log
-// holds whatever its source stored, so this accepts every batch that Kafka's reader does (repair.ts lists the tolerated violations).
+// Reads the records of batches, for the client's consumer, for state machines that replay their log, and for dumps. Batches copied by
+// a cluster link are not validated, so the reader accepts every batch that Kafka's reader accepts (see repair.ts).
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
@@ -15,7 +15,7 @@ export interface LogRecord {
    * append time.
    */
   readonly timestampMs: number
-  /** Present only where `timestampMs` was clamped. */
+  /** The exact timestamp, present only if `timestampMs` had to be clamped. */
   readonly exactTimestamp?: bigint
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
@@ -48,8 +48,8 @@ export function recordsOf(
 }
 
 /**
- * Like `recordsOf`, but skips headers, for the broker's own log scans. A few compressed kilobytes can hold more headers than fit on
- * the heap.
+ * Like `recordsOf`, but does not decode headers. The broker uses this for its own log scans, because a small compressed batch can
+ * contain enough headers to exhaust the heap.
  */
 export function recordsWithoutHeaders(
   bytes: Uint8Array,
@@ -105,9 +105,9 @@ function* readRecords(
 }
 
 /**
- * Returns the corrected offset delta of the cursor's record, which is record `index` of the batch at `at`. `previous` is the result
- * for the preceding record, or -1. Kafka stores uncompressed batches without checking their offset deltas. The results must ascend,
- * or compaction could mistake an older record for the newest of its key, and consumers would skip records.
+ * Returns the offset delta of the cursor's record, clamped so that deltas ascend and stay within the batch. Kafka can store batches
+ * with invalid deltas, which would make compaction keep the wrong record and consumers skip records. `index` is the record's index in
+ * the batch at `at`, and `previous` is the result for the preceding record, or -1.
  */
 export function correctedOffsetDelta(
   cursor: RecordCursor,
@@ -128,7 +128,7 @@ function withExactTimestamp(record: LogRecord, cursor: RecordCursor, bytes: Uint
   return exact === BigInt(record.timestampMs) ? record : { ...record, exactTimestamp: exact }
 }
 
-/** The records of concatenated whole batches; control batches are left out. Throws BadBatchError as `recordsOf`. */
+/** Yields the records of concatenated batches, skipping control batches. Throws BadBatchError like `recordsOf`. */
 export function* dataRecordsIn(bytes: Uint8Array): Generator<LogRecord, void, void> {
   for (const at of header.batchPositionsIn(bytes)) {
     if (!header.isControlAt(bytes, at)) yield* recordsOf(bytes, at)

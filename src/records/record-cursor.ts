@@ -10,7 +10,7 @@ const SHORT_BYTES_MAX = 12
 export class RecordCursor {
   /** The offset delta of the current record. */
   offsetDelta = 0
-  /** Rounded where it is not a safe integer: see `exactTimestampDelta`. */
+  /** The current record's timestamp delta, rounded if it is not a safe integer (see `exactTimestampDelta`). */
   timestampDelta = 0
   keyAt = 0
   /** The key's length, or -1 for a null key. */
@@ -19,7 +19,7 @@ export class RecordCursor {
   /** The value's length, or -1 for a null value. */
   valueBytes = -1
   headerCount = 0
-  /** Where the headers start: per header a key length varint and bytes, a value length varint (-1: null) and bytes. */
+  /** The position of the first header. Each header is a length-prefixed key and a length-prefixed value, where length -1 means null. */
   headersAt = 0
   /** The parse error that made `next` return false. Undefined at the normal end of the payload. */
   fault: string | undefined
@@ -52,8 +52,8 @@ export class RecordCursor {
   }
 
   /**
-   * The fast path for the common case, a record without headers whose varints have one or two bytes. It runs for every produced
-   * record. For any other or malformed record, it returns false and changes nothing.
+   * Parses the common case quickly: a record without headers whose varints have at most two bytes. Returns false without moving the
+   * cursor for any other record, including a malformed one.
    */
   #nextFastPath(): boolean {
     const { bytes } = this
@@ -102,7 +102,7 @@ export class RecordCursor {
     const length = this.#varint()
     if (length < 0 || length > this.#end - this.at) return this.#fail(`a record of ${length} bytes is out of bounds`)
     this.#recordEnd = this.at + length
-    // The attributes byte: unused, and ignored as Kafka does.
+    // Skip the attributes byte, which is unused. Kafka ignores it too.
     this.at++
     this.timestampDelta = this.#varlong()
     this.offsetDelta = this.#varint()

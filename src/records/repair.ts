@@ -1,6 +1,6 @@
-// Kafka accepts some batches that break the format's rules, and either rewrites them or stores them as they are. Only well-formed batches
-// enter our logs, so that every consumer, and every node of an older version, can read them. A batch that validation refuses is therefore
-// rewritten here if Kafka would accept it, and then validated again. Keys, values, headers and timestamps never change.
+// Kafka accepts some batches that violate the record format. Chronik stores only well-formed batches, so that all consumers and older
+// nodes can read them. If a batch fails validation but Kafka would accept it, it is rewritten here and validated again. Keys, values,
+// headers and timestamps never change.
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
@@ -10,14 +10,14 @@ import { RecordCursor } from './record-cursor.ts'
 import { type InvalidBatch, validateProduced, type ValidationRules, type ValidBatch } from './validate.ts'
 import { endOfVarint, putVarint, varintBytes } from './varint.ts'
 
-/** A record grows by at most this: four bytes for its offset delta, and one for its length. */
+/** The most that renumbering can grow a record: four bytes for its offset delta and one for its length. */
 const GROWTH_BYTES_MAX = 5
-/** Length, attributes, timestamp, offset, key, value and headers take a byte each at least. */
+/** The minimum size of a record: one byte each for length, attributes, timestamp, offset, key, value and header count. */
 const RECORD_BYTES_MIN = 7
 
 /**
- * Validates a produced batch, repairing it if necessary. `records` is the batch that `valid` describes: the input, unless it was
- * rewritten.
+ * Validates a produced batch, repairing it first if necessary. Returns the validation result with the batch that it applies to, which
+ * is either the input or the repaired copy.
  */
 export function validateOrRepairBatch(
   sent: Uint8Array,
@@ -34,11 +34,11 @@ export function validateOrRepairBatch(
 function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | undefined {
   const length = header.wholeBatchBytesAt(sent, 0)
   if (length === undefined || length > rules.batchBytesMax) return undefined
-  // Kafka also discards a truncated second batch and reports success. That would acknowledge records which are not stored.
+  // Do not repair by dropping a truncated second batch, as Kafka does, because that would acknowledge records that were never stored.
   if (sent.length - length >= header.BATCH_LENGTH_OVERHEAD) return undefined
   const batch = sent.subarray(0, length)
   if (header.magicAt(batch, 0) !== header.MAGIC_V2) return undefined
-  // The new CRC must not vouch for damaged bytes.
+  // Verify the original CRC first, because the repair computes a new CRC that would hide any corruption.
   if (crc32c(batch.subarray(header.ATTRIBUTES_AT)) !== header.crcAt(batch, 0)) return undefined
   const payload = repairedPayload(batch, rules.uncompressedBytesMax)
   if (payload === undefined) return undefined
@@ -48,11 +48,11 @@ function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | u
 
 function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Uint8Array {
   const head = Uint8Array.from(batch.subarray(0, header.BATCH_HEADER_BYTES))
-  // Clear the bits that only a broker sets, as found in a batch copied from another log. As in Kafka, a LogAppendTime topic rejects
-  // the timestamp type bit.
+  // Clear the attribute bits that only a broker may set, which a batch copied from another log can have. On a LogAppendTime topic the
+  // timestamp type bit is kept, so that validation rejects the batch as Kafka does.
   const cleared = header.DELETE_HORIZON_BIT | (timestampType === 'CreateTime' ? header.TIMESTAMP_TYPE_BIT : 0)
   header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~cleared)
-  // The append computes the true maximum.
+  // Clear an out-of-range maximum timestamp. The correct value is computed from the records when the batch is appended.
   if (!Number.isSafeInteger(header.int64At(head, header.MAX_TIMESTAMP_AT))) {
     header.putInt64(head, header.MAX_TIMESTAMP_AT, header.NO_TIMESTAMP)
   }

@@ -1,5 +1,5 @@
-// Batches that are copied from a backup get a producer id that no cluster ever assigns, so that the sequence numbers of a live producer
-// are never compared with theirs (decision 0029). The batches of one producer still share one id.
+// Batches restored from a backup get producer ids from a reserved range, so that their sequence numbers are never compared with those
+// of a live producer (decision 0029). Batches that shared a producer id still share one afterwards.
 
 import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
 import { baseSequenceAt, batchPositionsIn, producerEpochAt, producerIdAt } from './batch-header.ts'
@@ -11,7 +11,10 @@ export function hasLiveProducerIdAt(bytes: Uint8Array, at: number): boolean {
   return producerId >= 0 && producerId < RETIRED_PRODUCER_IDS_FROM
 }
 
-/** Rewrites whole batches in place, and is idempotent. It recomputes their CRCs, so the caller must have checked the bytes. */
+/**
+ * Moves the batches' producer ids into the reserved range, in place. This is idempotent. The CRCs are recomputed, so the caller must
+ * verify them first.
+ */
 export function retireProducerIds(batches: Uint8Array): void {
   for (const at of batchPositionsIn(batches)) {
     if (!hasLiveProducerIdAt(batches, at)) continue

@@ -38,7 +38,7 @@ export function recompressBatch(
   return sealBatch(head, compress(codec, payload, level))
 }
 
-/** Sets producer id, epoch and base sequence in place: for a producer that learns them after it built the batch. */
+/** Sets the producer id, epoch and base sequence of an already built batch in place, and updates its CRC. */
 export function setProducer(bytes: Uint8Array, at: number, producer: ProducerHeaderFields): void {
   header.putInt64(bytes, at + header.PRODUCER_ID_AT, producer.producerId)
   header.putInt16(bytes, at + header.PRODUCER_EPOCH_AT, producer.producerEpoch)

@@ -1,7 +1,7 @@
 // Snappy as Kafka uses it. Java writes the "xerial" framing (snappy-java's SnappyOutputStream): an 8-byte magic, two int32 versions,
 // then chunks of [int32 length, raw Snappy block]. librdkafka and others also write a single raw block. This module reads both and
-// writes the framing. Raw blocks follow google/snappy's format_description.txt. The decoder is implemented here because it must limit
-// its output to the declared and allowed size, and survive hostile input at no lasting cost.
+// writes the xerial framing. Raw blocks follow google/snappy's format_description.txt. Chronik has its own decoder so that it can
+// limit the output size and handle malicious input safely.
 
 import { corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
@@ -40,7 +40,7 @@ export function snappyDecompress(sent: Uint8Array, maxBytes: number, strictness:
 /** Compresses in the xerial framing, as Java's producer does. */
 export function snappyCompress(bytes: Uint8Array): Uint8Array {
   const chunks = Math.ceil(bytes.length / CHUNK_BYTES)
-  // A chunk that does not compress grows by its length varint and one literal tag per 64 KiB.
+  // Reserve 16 extra bytes per chunk, because an incompressible chunk grows by its length prefixes and a literal tag.
   const out = new Uint8Array(XERIAL_HEADER_BYTES + bytes.length + chunks * 16)
   out.set(XERIAL_MAGIC)
   putInt32(out, 8, 1)
@@ -65,7 +65,7 @@ function asOneStream(bytes: Uint8Array): Uint8Array {
       at += XERIAL_HEADER_BYTES
       continue
     }
-    // An invalid length is detected later, when the merged stream is decoded.
+    // Clamp an invalid chunk length instead of failing here. Decoding the merged stream reports the error.
     const length = Math.min(4 + Math.max(0, int32At(bytes, at)), bytes.length - at)
     copyLiteral(bytes, at, out, to, length)
     to += length
@@ -79,7 +79,7 @@ function isXerial(bytes: Uint8Array, at = 0): boolean {
   return XERIAL_MAGIC.every((byte, i) => bytes[at + i] === byte)
 }
 
-/** The sum of the chunks' declared lengths, with the framing checked. */
+/** Validates the xerial framing and returns the total uncompressed size that the chunks declare. */
 function xerialLength(bytes: Uint8Array, maxBytes: number): number {
   let total = 0
   for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
@@ -204,8 +204,8 @@ function emitLiteral(source: Uint8Array, from: number, to: number, out: Uint8Arr
 }
 
 /**
- * Writes a copy with `distance` below 64 KiB, in pieces of at most 64 bytes. The last piece keeps at least 4, the minimum for a short
- * copy.
+ * Writes a back-reference, split into Snappy copy elements of at most 64 bytes. The last element is kept at 4 bytes or more, the
+ * minimum for the short encoding. `distance` must be below 64 KiB.
  */
 function emitCopy(out: Uint8Array, at: number, distance: number, length: number): number {
   while (length > 0) {

@@ -1,7 +1,7 @@
-// Decodes many concatenated compressed streams with one of Node's decoders and into one buffer. Node's synchronous functions stop at the
-// end of a stream, and each call creates a decoder and an output chunk: for tiny streams, that costs far more than decoding them.
-// Node has no public way to keep a decoder between synchronous calls, so this uses its handle, as npm's `minizlib` does. Where the
-// handle is not known to work that way, it decodes each stream with the synchronous function, which gives the same result.
+// Decodes many concatenated compressed streams into one buffer, reusing a single zlib decoder. Node's synchronous functions create a
+// new decoder for every stream, which for tiny streams costs far more than the decoding. Node has no public API for reusing a decoder
+// synchronously, so this calls its internal handle, as npm's `minizlib` does. On untested Node versions it falls back to the public
+// functions.
 
 import type { createInflateRaw, createZstdDecompress } from 'node:zlib'
 import { outputTooLargeFault } from './codec-fault.ts'
@@ -20,7 +20,7 @@ interface Engine {
       outputBytes: number,
     ): void
   }
-  /** After a write: the free bytes of the output, and the unread bytes of the input. */
+  /** After each write, holds the number of unused output bytes and the number of unread input bytes. */
   readonly _writeState: Uint32Array
 }
 
@@ -39,7 +39,7 @@ export interface StreamFormat {
 }
 
 const FIRST_OUTPUT_BYTES = 4096
-/** An allowlist, because Node aborts the process if `writeSync` gets the wrong arguments, and only the version reveals its signature. */
+/** The Node versions whose internal `writeSync` signature is known. Calling it with the wrong arguments would abort the process. */
 const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [24, 26]
 
 function engineOf(stream: Stream): Engine | undefined {
@@ -64,7 +64,7 @@ export class StreamDecoder {
     this.#stream = format.create()
     this.#engine = engineOf(this.#stream)
     this.#bytesMax = bytesMax
-    // Ignore the event, because `decode` has already thrown the error.
+    // Suppress the stream's `error` event, because `decode` already reports errors by throwing.
     this.#stream.on('error', () => {})
   }
 
@@ -115,7 +115,7 @@ export class StreamDecoder {
     return from + consumed
   }
 
-  /** Grows up to one byte beyond the limit, to distinguish output that exactly fills the limit from output that exceeds it. */
+  /** Doubles the output buffer, up to one byte more than `bytesMax`. The extra byte reveals output that exceeds the limit. */
   #grow(): void {
     const grown = Buffer.allocUnsafe(Math.min(2 * this.#output.length, this.#bytesMax + 1))
     grown.set(this.#output)

@@ -4,7 +4,7 @@
 import { BASE_TIMESTAMP_AT, bigInt64At, int64At, isLogAppendTimeAt, MAX_TIMESTAMP_AT } from './batch-header.ts'
 import type { RecordCursor } from './record-cursor.ts'
 
-/** The sum of two numbers below this is exact. */
+/** Two integers whose magnitudes are below this value can be added without losing precision. */
 const EXACT_BELOW = 2 ** 52
 
 /** Whether a base timestamp or delta is small enough to be added exactly as a JavaScript number. */

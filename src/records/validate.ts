@@ -1,7 +1,7 @@
 // Validates a produced batch before it is appended, like Kafka's `ProduceRequest.validateRecords`,
 // `UnifiedLog.analyzeAndValidateRecords` and `LogValidator` together. It is stricter in places: offset deltas must be 0, 1, 2, …,
-// nothing may follow the batch, and broker-only bits must be clear. It modifies nothing; repair.ts rewrites the batches that only
-// Kafka would accept.
+// nothing may follow the batch, and broker-only bits must be clear. Validation never modifies a batch. Batches that fail only these
+// stricter rules are fixed in repair.ts.
 
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -234,7 +234,10 @@ function acceptedTimestampRange(rules: ValidationRules): { earliestMs: number; l
   }
 }
 
-/** Builds the error for well-formed records that the topic rejects. It lists them, because a client may drop just those (KIP-467). */
+/**
+ * Builds the error for a batch with missing keys or out-of-range timestamps. The error lists the offending records, so that a client
+ * can drop only those (KIP-467).
+ */
 function refuseRecords(cursor: RecordCursor, bytes: Uint8Array, rules: ValidationRules): InvalidBatch {
   const { earliestMs, latestMs } = acceptedTimestampRange(rules)
   const recordErrors: RecordError[] = []

@@ -49,7 +49,7 @@ export function encodeBigIntVarlong(value: bigint): Uint8Array {
   return Uint8Array.of(...bytes, Number(zigzag))
 }
 
-/** Where the varint or varlong at `from` ends. It must have been checked before. */
+/** Returns the position after the varint or varlong at `from`, which must already have been validated. */
 export function endOfVarint(bytes: Uint8Array, from: number): number {
   let at = from
   while (bytes[at]! >= 0x80) at++

@@ -59,7 +59,7 @@ test('R10: after a reset to a log without their tombstones, deleted keys are gon
   const kept = log.read({ from: asOffset(1), below: asOffset(2), maxBytes: 1 }).chunks[0]!.slice()
   const epoch = asLeaderEpoch(leaderEpochAt(kept, 0))
   log.loseLeadership({ leader: asNodeId(2) })
-  // The tombstone for key a was at offset 2. The leader has neither it nor the value.
+  // Reset the log to offset 3, past both the value of key a and its tombstone at offset 2.
   log.beginAnew(asOffset(3))
   await time.settle()
   assert.deepEqual([...state.keys()], [])

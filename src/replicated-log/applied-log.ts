@@ -24,7 +24,7 @@ export interface AppliedLogHandlers<Entry> {
   onBegunAnew?(): void
   /** Absent if the log keeps all records or relies on compaction. */
   readonly snapshots?: SnapshotHandlers
-  /** Called when this node stops serving. Its unapplied proposals may or may not be delivered through `apply` later. */
+  /** Called when this node stops serving as leader. Its pending proposals may still commit and reach `apply` later. */
   onResigned?(): void
 }
 
@@ -60,7 +60,7 @@ interface Pending<Entry> {
 }
 
 const REPLAY_READ_BYTES_MAX = 1 << 20
-/** The delay before a damaged range is read again, by when it may have been repaired. */
+/** The delay before a damaged range is read again, which gives the repair time to finish. */
 const DAMAGE_RETRY_MS = 100
 
 export class AppliedLog<Entry> {
@@ -69,7 +69,7 @@ export class AppliedLog<Entry> {
   readonly #host: Pick<Host, 'fatal'>
   readonly #handlers: AppliedLogHandlers<Entry>
   readonly #stopObserving: () => void
-  /** Proposed in the serving epoch and not applied yet; ascending and contiguous. */
+  /** The batches that this leader has proposed but not applied yet, in offset order and without gaps. */
   #pending: Pending<Entry>[] = []
   #appliedTo: Offset
   #waiters: { readonly offset: Offset; readonly resolve: () => void }[] = []
@@ -135,7 +135,7 @@ export class AppliedLog<Entry> {
     return this.#appliedTo
   }
 
-  /** The epoch in which this node serves, if it does. */
+  /** The epoch in which this node serves as leader, or undefined if it does not. */
   get serving(): LeaderEpoch | undefined {
     return this.#serving
   }
@@ -175,7 +175,10 @@ export class AppliedLog<Entry> {
     await new Promise<void>((resolve) => this.#waiters.push({ offset, resolve }))
   }
 
-  /** Delays a committed outcome until the batch is applied. That only takes time if another writer's batch must be read first. */
+  /**
+   * Reports a commit only once the batch is also applied. Applying lags only if an earlier batch from another writer must first be
+   * read from the log.
+   */
   async #appliedOutcome(committed: Promise<CommitOutcome>, end: Offset): Promise<CommitOutcome> {
     const outcome = await committed
     if (outcome.kind !== 'committed' || this.#appliedTo >= end) return outcome
@@ -218,7 +221,7 @@ export class AppliedLog<Entry> {
     this.#wake(this.#appliedTo)
   }
 
-  /** Drops pending batches that were already applied by a read for another writer's batch. */
+  /** Drops pending batches that have already been read back from the log and applied. */
   #dropReplayed(): void {
     while ((this.#pending[0]?.base ?? Infinity) < this.#appliedTo) this.#pending.shift()
   }
@@ -257,7 +260,7 @@ export class AppliedLog<Entry> {
         this.#handlers.snapshots?.restore(found.bytes, found.at.offset)
         this.#wake(this.#appliedTo)
       }
-      // Otherwise retry on the next commit, or when the leader's snapshot arrives.
+      // Continue unless the needed snapshot is still missing. In that case, the next commit or the leader's snapshot triggers a retry.
       if (!this.#isBehindStart || this.#advancePending) this.#advance()
     })
     restored.catch((error: unknown) => this.#failed(error))
@@ -326,7 +329,7 @@ export class AppliedLog<Entry> {
       }
       if (error instanceof StoreError && error.code === 'corrupt' && !this.log.isSoleVoter) {
         await sleepFor(this.#timers, DAMAGE_RETRY_MS)
-        // Look for a snapshot again, because only the leader's snapshot can repair damage below the leader's log start.
+        // Check for a snapshot again. If the leader has already deleted the damaged range, only its snapshot can replace that range.
         this.#snapshotChecked = false
         return undefined
       }
@@ -340,7 +343,7 @@ export class AppliedLog<Entry> {
     return tombstonesRemovedBelow > this.#tombstonesRemovedBelow && tombstonesRemovedBelow > this.#appliedTo
   }
 
-  /** The log start passed records that were not applied here, and tombstones may have been among them. */
+  /** True if the log start offset has advanced past records that were not applied here, which may have included tombstones. */
   get #missedDeletedRecords(): boolean {
     const canReplay = this.#snapshots === undefined && this.#handlers.onBegunAnew !== undefined
     return canReplay && this.#appliedTo < this.log.logStart

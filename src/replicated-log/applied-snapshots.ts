@@ -46,7 +46,10 @@ export class AppliedSnapshots {
     this.#options = options
   }
 
-  /** Returns the newest snapshot above the applied offset `from`, or undefined if none is needed or one is still to come. */
+  /**
+   * Returns the newest snapshot above the applied offset `from`. Returns undefined if none is needed, or if this replica must wait
+   * for one from the leader.
+   */
   async find(from: Offset): Promise<Snapshot | undefined> {
     const { log } = this.#options
     const { held, ahead, read } = await log.snapshots.survey()
@@ -57,7 +60,8 @@ export class AppliedSnapshots {
       this.#newest = at.offset
       return snapshot
     }
-    // A snapshot that is ahead of the log was installed by the leader, and becomes usable once the log has reached it.
+    // No snapshot is usable yet. That is fine if the log can be replayed, or if a snapshot from the leader is waiting for the log to
+    // catch up or has been requested.
     if (from >= log.localStart || ahead.length > 0 || log.needSnapshot()) return undefined
     throw new Error(
       `the state cannot be rebuilt: no snapshot can be read, and the log begins only at offset ${log.localStart}`,
@@ -93,7 +97,7 @@ export class AppliedSnapshots {
     const { timers, whenApplied } = this.#options
     while (this.#newest < offset) {
       await whenApplied(offset)
-      // Never resolve, so that the log start does not move.
+      // After `close`, never resolve, because the caller would then advance the log start without a snapshot.
       if (this.#closed) return new Promise<void>(() => {})
       if (await this.#take()) continue
       await sleepFor(timers, RETRY_MS)
@@ -104,7 +108,7 @@ export class AppliedSnapshots {
     this.#take().catch(this.#options.failed)
   }
 
-  /** Takes a snapshot, or joins the one in progress. Resolves to whether it is durable. */
+  /** Takes a snapshot, or waits for the one in progress. Resolves to true if the snapshot is durable. */
   #take(): Promise<boolean> {
     const { log, take, appliedTo } = this.#options
     const offset = appliedTo()

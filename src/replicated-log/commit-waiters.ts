@@ -1,5 +1,5 @@
-// The callbacks that wait for the commit to reach a position, as a linked list in log order. Appends arrive in that order; a duplicate
-// waits for the position of its original and is inserted where it belongs.
+// A linked list, in log order, of the callbacks that wait for a position to commit. New appends go at the tail. A duplicate batch
+// waits for the position of its original, so it is inserted further up.
 
 import { comparePositions, type Position } from '../base/position.ts'
 import type { LogMetrics } from './log-metrics.ts'
@@ -44,14 +44,14 @@ export class CommitWaiters {
       const waiter: Waiter = this.#first
       this.#first = waiter.next
       if (waiter.next === undefined) this.#last = undefined
-      // Unlink it, because a settled waiter in the GC's old generation would keep all its successors alive.
+      // Clear the link, because a settled waiter in the GC's old generation would otherwise keep all later waiters alive.
       waiter.next = undefined
       this.#metrics?.commits.observe((nowMs - waiter.sinceMs) / 1000)
       waiter.settle(COMMITTED, waiter.token)
     }
   }
 
-  /** Settles all waiters as unknown: their records may still survive. */
+  /** Settles all waiters with an unknown outcome, because their records may still commit under another leader. */
   fail(reason: 'leadership-lost' | 'quorum-lost' | 'closed'): void {
     let waiter = this.#first
     this.#first = undefined

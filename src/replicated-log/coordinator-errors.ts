@@ -4,7 +4,10 @@ import { unreachable } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { AppendRejection, CommitOutcome } from './replicated-log.ts'
 
-/** Follows Kafka's CoordinatorOperationExceptionHelper, so that clients rediscover the coordinator. */
+/**
+ * Maps a rejected append to NOT_COORDINATOR, like Kafka's CoordinatorOperationExceptionHelper, so that clients rediscover the
+ * coordinator.
+ */
 export function coordinatorRejectionCode(rejection: AppendRejection): ErrorCode {
   switch (rejection) {
     case 'not-leader':

@@ -81,7 +81,10 @@ interface PendingWrite {
   readonly ended: Promise<void>
 }
 
-/** Large, because a group generation with all its subscriptions and assignments is one record. Kafka has a similar limit. */
+/**
+ * The batch size limit. It is large because a consumer group's metadata, with all subscriptions and assignments, is a single record,
+ * as in Kafka.
+ */
 const BATCH_BYTES_MAX = 16 * 1024 * 1024
 /** The most entries in one background batch, so that it does not delay client writes. */
 const BACKGROUND_BATCH_ENTRIES_MAX = 1000
@@ -91,7 +94,7 @@ export class CoordinatorPartition<Entry> {
   readonly #applied: AppliedLog<Replayed<Entry>>
   readonly #deadlines: CommitDeadlines
   readonly #timers = new Set<Timer>()
-  /** The last pending write of each key, and of the whole partition. That suffices because writes commit in order. */
+  /** The last pending write per key, and for the whole partition. Earlier writes need no tracking, because writes commit in order. */
   readonly #lastWrites = new Map<string, PendingWrite>()
   #lastWrite: PendingWrite | undefined
 
@@ -124,7 +127,7 @@ export class CoordinatorPartition<Entry> {
     })
   }
 
-  /** Starts applying the log. Separate from the constructor, so that the state's owner is fully constructed before it is called. */
+  /** Starts applying the log. Separate from the constructor, so that `state` is not called before its owner is fully constructed. */
   start(): void {
     this.#applied.start()
   }
@@ -174,8 +177,8 @@ export class CoordinatorPartition<Entry> {
   }
 
   /**
-   * Resolves when the key's pending writes have ended, or is undefined if it has none. Check again afterwards: another waiter may
-   * write first.
+   * Returns a promise for the end of the key's pending writes, or undefined if there are none. Call again after waiting, because
+   * another waiter may have written meanwhile.
    */
   pendingWrite(key: string): Promise<void> | undefined {
     return this.#lastWrites.get(key)?.ended

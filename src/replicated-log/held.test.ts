@@ -1,5 +1,5 @@
-// Tests `ReplicatedLog` with three voters. A wait for all of them (min.insync.replicas above a majority) ends when the last one has
-// the batch, even if that is the leader. A leader also reports when it is transferring leadership.
+// Tests `ReplicatedLog` with three voters: waiting until all replicas have a batch (min.insync.replicas above a majority), even if
+// the leader persists it last, and reporting a leadership transfer in progress.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

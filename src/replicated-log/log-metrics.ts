@@ -63,7 +63,7 @@ export class ElectionMetricsRecorder {
     const { role, term, leader } = raft
     const isNew = role !== this.#role || term !== this.#term
     if (role === 'candidate' && isNew) {
-      // A replica that has a leader campaigns only during a leadership transfer.
+      // A replica that still knew a leader starts an election only when that leader transfers leadership to it.
       const reason = this.#leader === undefined ? this.#reason : 'transfer'
       this.#metrics.elections.of(reason).add()
     } else if (this.#leader !== undefined && leader === undefined) {

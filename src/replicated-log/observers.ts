@@ -40,7 +40,7 @@ export class LogObserverList {
     return answer
   }
 
-  /** Whether there are observers and all of them allow deleting local records that readers may still request. */
+  /** True if there is at least one observer and all observers allow deleting local copies of records that are in tiered storage. */
   get allowRelease(): boolean {
     let allowed = !this.empty
     this.notify((observer) => (allowed &&= observer.allowsRelease?.() === true))

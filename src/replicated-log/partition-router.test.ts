@@ -15,7 +15,7 @@ class Shard implements RoutedPartition {
   }
 }
 
-/** In this router, each key is the number of its partition. */
+/** Creates a router in which each key is simply its partition number. */
 function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
   const topic = { partitions: options.partitions }
   const log = new FakeLogger()

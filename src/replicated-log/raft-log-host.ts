@@ -122,7 +122,7 @@ export class RaftLogHost implements LogHost {
       const [log] = logs
       assert(log !== undefined && !this.#closed, () => `${id} opened while its host closed`)
       this.#logs.set(id, log)
-      // A suspect sole voter never becomes leader (law R5).
+      // Do not wait for leadership if the sole voter may have lost data, because such a replica never becomes leader (law R5).
       if (group.isSoleVoter && !group.raft.suspect) await whenEstablishedLeader(log)
       return log
     } finally {
@@ -184,7 +184,7 @@ export class RaftLogHost implements LogHost {
   }
 }
 
-/** Resolves when the log is an established leader or is closed. A sole voter's election needs only its own disk. */
+/** Resolves when this replica is leader and has committed its epoch start, or when the log closes. */
 function whenEstablishedLeader(log: RaftLog): Promise<void> {
   return new Promise((resolve) => {
     const established = (): boolean => log.role.kind === 'leader' && log.role.established

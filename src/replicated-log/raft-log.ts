@@ -144,7 +144,10 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return new Promise((settle) => this.#replicaCountWaiters.push({ position, voters, settle }))
   }
 
-  /** A leader that is not established yet first waits for its epoch start to commit, because until then its commit may be stale. */
+  /**
+   * Confirms this node's leadership for a linearizable read. A new leader first waits for its epoch start to commit, because its
+   * commit index may be stale until then.
+   */
   async readBarrier(): Promise<CommitOutcome> {
     const { role } = this
     if (this.#state === 'ended') return CLOSED
@@ -190,7 +193,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   async release(to: Offset): Promise<boolean> {
     if (this.#state !== 'open' || !this.#observers.allowRelease) return false
     const upTo = Math.min(to, this.#highWatermark)
-    // Every segment before the one found is sealed.
+    // Delete only up to the start of the segment that contains `upTo`, so that only whole, sealed segments are deleted.
     const begin = this.segments().findLast(({ baseOffset }) => baseOffset <= upTo)?.baseOffset
     return begin !== undefined && (await this.#group.release(begin))
   }
@@ -227,7 +230,10 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     this.#observers.notify((observer) => observer.onTruncated?.(to))
   }
 
-  /** A replica that has just opened first waits for an observer, so that no records are deleted before one can act. */
+  /**
+   * Lets the observers save their state before the log start advances. Without any observer yet, waits for the first, so that no
+   * records are deleted before it can save them.
+   */
   beforeLogStart(logStart: Offset): Promise<void> | undefined {
     const ask = () => this.#observers.ask((observer) => observer.beforeLogStart?.(logStart))
     return this.#observers.empty ? this.#observed.promise.then(ask) : ask()

@@ -14,7 +14,7 @@ import { type LogRecord, recordsOf } from '../records/read.ts'
 
 export interface RecordBatch {
   readonly records: readonly LogRecord[]
-  /** The producer whose transaction the batch belongs to, or ends; -1 outside transactions. */
+  /** The id of the producer whose transaction contains this batch or is ended by it; -1 outside transactions. */
   readonly producerId: number
   /** Set if the batch is a transaction marker. */
   readonly marker: 'commit' | 'abort' | undefined

@@ -16,9 +16,9 @@ export interface RemoteLog {
   /** Undefined if no part of this log is in tiered storage. */
   readonly state: TierState | undefined
   /**
-   * Verifies, by reading from this node's object store, that it has the records from `from` up to `to` and their aborted
-   * transactions. Returns the offset up to which it has them without a gap, which is `from` if the store is unavailable, lacks the
-   * first object, or is fenced. Rejects only for a bug.
+   * Reads this node's object store to verify that it holds the records from `from` up to `to`, with their aborted transactions.
+   * Returns the end of the verified, gapless range. That is `from` if the store is unavailable, lacks the first object, or is fenced.
+   * Rejects only on a bug.
    */
   verifiedUpTo(from: Offset, to: Offset): Promise<Offset>
   /**

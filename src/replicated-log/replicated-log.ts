@@ -47,7 +47,10 @@ export type AppendResult =
 
 /** Callbacks by which a state machine follows the log, on leaders and followers alike (law R9). Called synchronously, in order. */
 export interface LogObserver {
-  /** Leader only, before `append` returns, with the stamped batches of any writer. They are not committed yet. */
+  /**
+   * Leader only. Called during every `append`, with the batches after their offsets and epoch were assigned. They are not committed
+   * yet.
+   */
   onAppended?(batches: Uint8Array): void
   /** Follower only. Called after complete, stamped batches from the leader were appended locally. They are not committed yet. */
   onReplicated?(batches: Uint8Array, baseOffset: Offset): void
@@ -67,8 +70,8 @@ export interface LogObserver {
   beforeLogStart?(logStart: Offset): Promise<void> | undefined
   onLogStartChanged?(logStart: Offset): void
   /**
-   * Whether local records may be deleted while they remain readable from tiered storage. Every observer must agree, because one that
-   * replays the whole log at startup needs them.
+   * Whether local records may be deleted once they are in tiered storage. All observers must agree, because an observer that replays
+   * the whole log at startup needs the records locally.
    */
   allowsRelease?(): boolean
   /**
@@ -78,9 +81,9 @@ export interface LogObserver {
   snapshotWanted?(): boolean
   /** Called when a snapshot from the leader is durable here (law R10). The log may not have reached its position yet. */
   onSnapshot?(): void
-  /** Leader only: tiered storage has the committed records from the local start up to here, so a new replica may skip them. */
+  /** Leader only. Returns the offset up to which the committed records are in tiered storage, so that a new replica may skip them. */
   remoteEnd?(): Offset | undefined
-  /** Verifies by reading that tiered storage has the range. Resolves to the offset up to which it does. */
+  /** Reads the range from tiered storage to verify it. Resolves to the end offset of the part that is present. */
   verifyRemote?(range: SegmentRange): Promise<Offset>
   onClosed?(): void
 }
@@ -104,20 +107,26 @@ export interface ReplicatedLog {
   readonly voterSet: VoterSet
   /** The nodes of `voterSet`. */
   readonly voters: readonly NodeId[]
-  /** This replica is the only voter, so no other can lead or repair it. */
+  /** True if this replica is the only voter, so that no other replica can lead or supply data for a repair. */
   readonly isSoleVoter: boolean
-  /** Leader only: the offset up to which the follower has acknowledged; undefined if it has not in this epoch, or is suspect. */
+  /**
+   * Leader only. The offset up to which the follower has acknowledged. Undefined if it has sent no acknowledgement in this epoch, or
+   * may have lost data.
+   */
   followerEnd(node: NodeId): Offset | undefined
-  /** Leader only. Called when consumers fetch from a follower; disables `LogSpec.commitMayWait` for the rest of this epoch. */
+  /**
+   * Leader only. Sends each commit to the followers at once for the rest of this epoch, overriding `LogSpec.commitMayWait`. Called
+   * when consumers fetch from a follower.
+   */
   sendCommitsPromptly(): void
   segments(): readonly SegmentInfo[]
-  /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
+  /** Rolls the active segment soon, unless it is empty. A restart may reopen that segment. */
   roll(): void
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexStore
   /**
-   * Reports that the state below the local start cannot be read here. The leader's snapshot is then requested until `onSnapshot`, and
-   * this replica does not lead meanwhile (law R5). Returns false if there is no other replica.
+   * Reports that this replica has no readable snapshot for the records below its local start. The replica then requests the leader's
+   * snapshot, and does not lead until `onSnapshot` (law R5). Returns false if there is no other replica.
    */
   needSnapshot(): boolean
 
@@ -128,7 +137,10 @@ export interface ReplicatedLog {
    */
   append(batches: Uint8Array, options?: { readonly expectedEpoch?: LeaderEpoch }): AppendResult
 
-  /** Resolves when the commit reaches `position` during this leadership, whoever appended it. A duplicate batch waits this way. */
+  /**
+   * Resolves when the commit reaches `position` during this leadership. Also usable for an earlier append, such as the original of a
+   * duplicate batch.
+   */
   whenCommitted(position: Position): Promise<CommitOutcome>
   /**
    * Like `whenCommitted`, but without allocating a promise, for the hot path. `settle` is called at once or during a Raft step, so it
@@ -136,7 +148,10 @@ export interface ReplicatedLog {
    */
   onceCommitted(position: Position, settle: OnCommit, token?: number): void
 
-  /** Like `whenCommitted`, but also waits until this many voters have it durably, since min.insync.replicas may exceed a majority. */
+  /**
+   * Like `whenCommitted`, but also waits until `voters` replicas have persisted the position, because min.insync.replicas may exceed
+   * a majority.
+   */
   whenHeld(position: Position, voters: number): Promise<CommitOutcome>
   /**
    * Resolves once a majority has confirmed this leadership in a round that began after the call (law R9), so that the local committed
@@ -203,8 +218,8 @@ export interface LogHost {
   /** Whether this node has a replica of the log on its disk, open or not. */
   isStored(id: LogId): boolean
   /**
-   * Deletes an open replica that is no longer a voter, and leaves a tombstone (law R7). `epoch` is that of a recorded configuration
-   * that excludes the replica; its log must not end in a later epoch. The replica stops before this returns.
+   * Deletes an open replica that is no longer a voter, and leaves a tombstone (law R7). `epoch` is the epoch of a recorded
+   * configuration without this replica, and the replica's log must not end in a later epoch. The replica is stopped synchronously.
    */
   remove(id: LogId, epoch: LeaderEpoch): Promise<void>
   /** Drops this node's replica or its tombstone, because the group was permanently deleted. Pending appends end as unknown. */
@@ -234,7 +249,10 @@ export interface LogSpec {
   readonly voters: readonly Voter[]
   /** The epoch of the last configuration that the controller has recorded. It is the minimum epoch of a replica that is created empty. */
   readonly recordedEpoch?: LeaderEpoch
-  /** If true, nothing waits for followers to learn of a commit, so that may be delayed by 100 ms, or up to 1 s with many groups. */
+  /**
+   * If true, followers may learn of a commit late (by 100 ms, or up to 1 s with many groups), because nothing on a follower waits for
+   * it.
+   */
   readonly commitMayWait?: boolean
   /** Set only for the metadata log. */
   readonly clusterId?: string

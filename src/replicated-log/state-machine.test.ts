@@ -14,7 +14,7 @@ import { MemoryStore } from '../storage/testing/memory-store.ts'
 import { asLogId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 
-/** A list of words; a word may be added once. */
+/** The state of the test's state machine: a list of unique words. */
 interface Words {
   readonly words: readonly string[]
   readonly offset: number
@@ -285,7 +285,7 @@ test('the log start moves to the older of two snapshots, and a restart restores 
   assert.deepEqual(second.machine.state, { words: 'abcdefg'.split(''), offset: 7 })
   await addAll(second, ['h', 'i'])
   await second.time.settle()
-  // The restored snapshot is now the older one, and the records applied since count towards the next.
+  // The log start has advanced to the restored snapshot, which became the older of two when the next snapshot was taken.
   assert.equal(log.logStart, 6)
 })
 

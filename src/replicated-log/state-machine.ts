@@ -17,7 +17,7 @@ import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated
 export interface StateDefinition<State, Change> {
   readonly initial: State
   encode(change: Change): { readonly key: Uint8Array | null; readonly value: Uint8Array | null }
-  /** Throws on a record that this version cannot read, because state must not be built past it. */
+  /** Throws on a record that this version cannot read, because skipping it would corrupt the state. */
   decode(record: LogRecord): Change
   /** Returns the state after one batch. `next` is the offset after the batch. Must be pure. */
   apply(state: State, changes: readonly Change[], next: Offset): State
@@ -33,7 +33,7 @@ export interface StateSnapshots<State> {
 }
 
 export interface Decision<Change, Response> {
-  /** May be empty. The response then still waits for the pending changes on which it was based. */
+  /** May be empty. Even then the response waits until the earlier changes that the decision saw have committed. */
   readonly changes: readonly Change[]
   readonly response: Response
 }
@@ -150,7 +150,7 @@ export class ReplicatedStateMachine<State, Change> {
     const records = changes.map((change) => ({ ...this.#definition.encode(change), timestampMs }))
     const batch = buildBatch(records)
     const before = this.#tip
-    // Advance the tip first, because the append may signal the commit at once. A rejected append restores it.
+    // Update `#tip` before proposing, because the append may commit synchronously. The update is undone if the append is rejected.
     const end = this.#log.log.logEnd.offset + records.length
     this.#tip = this.#definition.apply(before, changes, asOffset(end))
     const result = this.#log.propose(changes, batch)
@@ -159,7 +159,7 @@ export class ReplicatedStateMachine<State, Change> {
     return result
   }
 
-  /** Waits for the pending changes that the decision saw to commit, then confirms that this node still leads. */
+  /** For a command without changes: waits until all earlier appends have committed, then confirms that this node still leads. */
   async #confirm(): Promise<CommitOutcome> {
     const { log } = this.#log
     const pending = await log.whenCommitted(log.logEnd)

@@ -1,14 +1,20 @@
 // The interfaces between the transaction coordinator (`src/transactions`) and the logs that take part in transactions
-// (`src/partition`, `src/groups`), which may not import each other. A partition joins a transaction before its first batch, and
-// receives a marker at the end.
+// (`src/partition`, `src/groups`), which may not import each other. A partition is added to a transaction (a "join", like Kafka's
+// AddPartitionsToTxn) before its first batch, and receives a marker at the end.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 
-/** Orders the joins and decisions of one transactional id: first by coordinator epoch, then by offset. */
+/**
+ * A position in the transaction coordinator's log, compared by coordinator epoch and then by offset. Orders the partition additions
+ * and markers of one transactional id.
+ */
 export interface CoordinatorPosition {
   /** The leader epoch of the `__transaction_state` partition in which the coordinator acted. */
   readonly coordinatorEpoch: number
-  /** The offset of the id's latest record in that partition: the Ongoing record for a join, the Prepare record for a marker. */
+  /**
+   * The offset of the transactional id's latest record: the Ongoing record when a partition is added, or the Prepare record for a
+   * marker.
+   */
   readonly offset: number
 }
 
@@ -41,8 +47,9 @@ export type TransactionJoinResult =
 /** Adds a partition to a transaction at its coordinator, or verifies that it was added. Usable from any node. */
 export interface TransactionJoinPort {
   /**
-   * Resolves once the coordinator has committed or verified the join; never rejects. The calls of one event loop turn share one RPC
-   * and one coordinator record per transaction. The coordinator holds a join until the producer's previous transaction is complete.
+   * Adds the partition to the transaction, or verifies that it was added, and resolves with the coordinator's result. Never rejects.
+   * Calls in one event loop turn share one RPC and one coordinator record per transaction. The coordinator delays its response until
+   * the producer's previous transaction is complete.
    */
   join(join: TransactionJoin): Promise<TransactionJoinResult>
 }
@@ -51,13 +58,19 @@ export interface TransactionMarker {
   readonly producerId: number
   readonly producerEpoch: number
   readonly committed: boolean
-  /** In version 2, `producerEpoch` was bumped for this marker, so it must exceed the partition's, or equal it if no transaction is open. */
+  /**
+   * With version 2, the coordinator bumps `producerEpoch` for each marker. The epoch must then exceed the one that the partition
+   * knows, or equal it if no transaction is open.
+   */
   readonly transactionVersion: 1 | 2
-  /** Its `coordinatorEpoch` goes into the control record. A marker below the producer's latest join is refused. */
+  /**
+   * The coordinator's log position; its `coordinatorEpoch` goes into the control record. The marker is refused if the partition was
+   * added to a transaction of this producer at a later position.
+   */
   readonly position: CoordinatorPosition
   /**
-   * The partition's leader epoch as the coordinator knew it. The marker is rejected in any other epoch, because a leader knows only
-   * the joins of its own epoch and could not recognize a delayed marker from an earlier one.
+   * The partition's leader epoch as the coordinator knew it. The marker is rejected in any other epoch, because a new leader does not
+   * know when the partition was added to the transaction, and so could not recognize a stale marker.
    */
   readonly leaderEpoch: number
 }
@@ -77,8 +90,8 @@ export interface UnendedTransaction {
 export interface TransactionParticipant {
   /**
    * Appends the marker, even if no transaction is open, and resolves with NONE once it is committed. Two errors are final and mean
-   * that the marker is obsolete: TRANSACTION_COORDINATOR_FENCED (older coordinator epoch, or below the join) and
-   * INVALID_PRODUCER_EPOCH. The coordinator retries after any other error.
+   * that the marker is obsolete: TRANSACTION_COORDINATOR_FENCED (an older coordinator epoch, or the partition has since been added to
+   * a later transaction) and INVALID_PRODUCER_EPOCH. The coordinator retries after any other error.
    */
   writeMarker(marker: TransactionMarker): Promise<ErrorCode>
   /** Empty unless this node leads the partition and its producer state is loaded. */

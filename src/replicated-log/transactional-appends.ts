@@ -1,5 +1,6 @@
-// Appends transactional batches to a partition, which must join the transaction first. Produce and the group coordinator both take a
-// guard, call the transaction coordinator (`TransactionJoinPort`), and pass the guard and the position to the append.
+// Appends transactional batches to a partition, which must first be added to the transaction (a "join"). Produce and the group
+// coordinator both take a guard, call the transaction coordinator (`TransactionJoinPort`), and pass the guard and the coordinator's
+// position to the append.
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
@@ -12,8 +13,8 @@ export interface ProducerAtEpoch {
 }
 
 /**
- * The partition's state before the coordinator is called. A leader change or the transaction's marker invalidates it. It needs no
- * release.
+ * Captures the partition's state before the transaction coordinator is asked to add the partition, like Kafka's VerificationGuard. A
+ * leader change or the transaction's marker invalidates the guard. It need not be released.
  */
 export interface JoinGuard extends ProducerAtEpoch {
   readonly leaderEpoch: LeaderEpoch
@@ -26,9 +27,9 @@ export interface VerifiedJoin {
 }
 
 /**
- * A rejected transactional append; nothing was written. Final: INVALID_PRODUCER_EPOCH. Retriable: NOT_ENOUGH_REPLICAS (the join is
- * missing or no longer valid, or the data directory is below the feature level) and NOT_LEADER_OR_FOLLOWER (also while producer state
- * is loading).
+ * A rejected transactional append; nothing was written. Final: INVALID_PRODUCER_EPOCH. Retriable: NOT_ENOUGH_REPLICAS (the partition
+ * is not verified as part of the transaction, or the data directory is below the feature level) and NOT_LEADER_OR_FOLLOWER (also
+ * while producer state is loading).
  */
 export interface TransactionalRefusal {
   readonly kind: 'refused'
@@ -37,9 +38,12 @@ export interface TransactionalRefusal {
 }
 
 export interface TransactionalAppender {
-  /** Call this before the coordinator. Returns undefined if no join is needed or none would help, so that the append can decide at once. */
+  /**
+   * Returns the guard to take before asking the coordinator to add this partition to the transaction. Returns undefined if asking is
+   * unnecessary or would not help, so that the caller can append at once.
+   */
   beginJoin(producer: ProducerAtEpoch): JoinGuard | undefined
-  /** As `ReplicatedLog.append`, for one transactional batch of a coordinator, which has no sequence (base sequence -1). */
+  /** Like `ReplicatedLog.append`, for a transactional batch written by a coordinator. Such a batch has base sequence -1. */
   appendForCoordinator(
     batch: Uint8Array,
     options: { readonly expectedEpoch?: LeaderEpoch; readonly join: VerifiedJoin | undefined },

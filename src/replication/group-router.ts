@@ -33,7 +33,7 @@ export class GroupRouter {
     this.#index.delete(group)
   }
 
-  /** Tells the peers that were deferred that the group is open. */
+  /** Notifies the peers whose messages arrived too early that the group is now open. */
   announce(id: LogId): void {
     this.#unknown.opened(id)
   }
@@ -48,7 +48,7 @@ export class GroupRouter {
         this.#onBatchedFrame(from, reader.rest())
         return true
       case FrameKind.GROUP_HERE:
-        // A node that is down is skipped: every group is notified when it comes up.
+        // Ignore the frame if the peer is not up yet, because all groups are notified anyway when it comes up.
         if (this.#cluster.isUp(from.nodeId)) this.#onGroupHere(from.nodeId, readGroupId(reader))
         return true
       default:

@@ -1,5 +1,5 @@
-// Schedules the work of a node's groups. Groups with something to send are pumped once per event loop turn, and groups whose deadline
-// has passed are ticked, a bounded number at a time.
+// Schedules the work of a node's Raft groups. Groups with something to send get one `pump` call per event loop turn, and groups whose
+// deadline has passed get a `tick`, a bounded number at a time.
 
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import type { RaftGroup } from './group/group.ts'
@@ -10,8 +10,8 @@ const TICK_MS = 10
 const WOKEN_PER_TICK_MAX = 64
 
 /**
- * A commit that may wait travels with its group's next records. It gets its own message once the group has appended nothing between
- * two sweeps. The interval grows with the number of waiting groups, because each of them then appends more rarely.
+ * A delayed commit notification is piggybacked on the group's next append. It is sent on its own only if the group appends nothing
+ * between two sweeps. The sweep interval grows with the number of waiting groups, because each group then appends less often.
  */
 const SWEEP_MS_PER_GROUP = 4
 const SWEEP_MS_MIN = 50
@@ -56,7 +56,7 @@ export class RaftGroupScheduler {
     this.#onPumped?.()
   }
 
-  /** Schedules the group's `tellCommit` for when it has stopped appending. */
+  /** Schedules the group's `tellCommit`, to run once the group has stopped appending. */
   commitWaits(group: Group): void {
     if (this.#delayedCommits.has(group)) return
     this.#delayedCommits.set(group, undefined)
@@ -107,7 +107,8 @@ export class RaftGroupScheduler {
   #tick(): void {
     this.#ticking = undefined
     const now = this.#env.clock.monotonicMs()
-    // Take the earliest deadlines first, so that under load each voter starts with the groups that it is meant to lead.
+    // Tick the earliest deadlines first. A preferred leader has the earliest deadline in its group, so under load it still starts its
+    // election first.
     const first: Due[] = []
     for (const group of this.#withDeadline) {
       const { deadlineMs } = group

@@ -419,7 +419,7 @@ test('many groups stagger their elections, so that heartbeats get through', asyn
   const opening = Array.from({ length: 150 }, (_, i) => cluster.opening(asLogId(`group-${i}`)))
   await cluster.simulation.settle(Promise.all(opening))
   await cluster.pass(5_000)
-  // A connection that outlived the partition would deliver all earlier requests at once.
+  // Wait until the connection has closed. Otherwise it would deliver all queued vote requests at once when the network partition ends.
   await cluster.until(() => cluster.node.cluster.bootIdOf(two) === undefined)
   cluster.peer(2).messages.length = 0
   cluster.simulation.network.heal()

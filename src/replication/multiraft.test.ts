@@ -98,7 +98,7 @@ test('damaged bytes are fetched from the leader again, and a damaged leader hand
   // The batches are large enough to be written directly to their segment.
   for (const text of names(6)) await group.commit(text, 80_000)
   await group.allHold(names(6))
-  // A bit flipped in a segment file before its data is durable would not count as damage.
+  // Wait until the records are durable, because a bit flipped in a segment file before then would not count as damage.
   await group.until('durable', () => group.members.every((one) => one.group!.stored.durable.offset === 6))
   const leader = await group.leader()
   const follower = group.members.find((member) => member !== leader)!
@@ -162,10 +162,9 @@ test('a damaged range whose tombstones were removed is not repaired, so the repl
     await group.restart(follower)
     await group.leader()
     const { stored } = follower.group!
-    // The replica may reset its log, and forget the damage, before the read ends.
+    // Record the damage as soon as it is seen, because the replica may reset its log, and forget the damage, before the read ends.
     let wasDamaged = stored.damage !== undefined
     stored.onDamage(() => (wasDamaged = true))
-    // The read returns the records before the damage, or fails.
     const read = async (): Promise<void> => {
       try {
         await stored.read({ from: asOffset(0), below: asOffset(6), maxBytes: 1 << 20 })

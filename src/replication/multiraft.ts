@@ -1,5 +1,5 @@
-// The Raft groups of one node. It opens and closes them, passes them the events of the peers, and knows who leads each group.
-// `GroupRouter` delivers their frames, and `ReplicaServices` is the node as they see it. Transport, liveness and RPC are in `peers/`.
+// The Raft groups of one node. Opens and closes them, passes peer events to them, and tracks each group's leader. `GroupRouter`
+// delivers their frames, and `ReplicaServices` provides the node's services to them. Transport, liveness and RPC are in `peers/`.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
@@ -159,19 +159,20 @@ export class MultiRaft {
    */
   async open(spec: GroupSpec, listenerOf: (group: RaftGroup) => GroupListener): Promise<RaftGroup> {
     const { id, config, commitMayWait = false } = spec
-    // A recorded epoch proves that the cluster has this feature level, but the directory may not have been raised yet.
+    // Raise the directory's feature level first if necessary. A recorded epoch proves that the cluster is already at `Level.MEMBERSHIP`.
     if (spec.recordedEpoch !== undefined && this.store.level < Level.MEMBERSHIP) {
       await this.store.raiseLevel(Level.MEMBERSHIP)
     }
     assert(!this.#closed, () => `open ${id} on a closed node`)
     assert(!this.#groups.has(id), () => `${id} is open already`)
     const stored = this.store.get(id) ?? this.#create(spec)
-    // Law R5: the replica may have existed before the journal was damaged. If it has taken part since, its term is above 0.
+    // After journal damage, a replica in term 0 may have existed before and lost its state, so mark it as suspect (law R5). A higher
+    // term means that it has been active since the damage.
     const { term, suspect } = stored.hardState
     if (this.store.suspect && term === 0 && !suspect) {
       stored.saveHardState({ term, votedFor: undefined, suspect: true })
     }
-    // Law R2: the Raft core assumes that its initial hard state is durable, which one restored from a tombstone is not yet.
+    // Wait until a term restored from a tombstone is durable, because the Raft core assumes that its initial hard state is (law R2).
     if (stored.durableHardState.term < term) {
       await stored.settled()
       assert(!this.#closed, () => `${id} opened while its node closed`)
@@ -195,8 +196,8 @@ export class MultiRaft {
   }
 
   /**
-   * Creates the replica with a tombstone's floor, because an earlier replica may have been removed here and its tombstone lost (law
-   * R7).
+   * Creates the stored replica. With a recorded epoch, it starts as if an earlier replica had been removed in that epoch, because
+   * that may have happened and the tombstone been lost (law R7).
    */
   #create({ id, directory, config, descriptor, recordedEpoch: epoch }: GroupSpec): StoredLog {
     const tombstone =
@@ -233,7 +234,7 @@ export class MultiRaft {
   /** Controlled shutdown: transfers this node's leaderships to other nodes, as far as possible within the time limit. */
   async leave(withinMs: number): Promise<void> {
     this.cluster.leave()
-    // If all live peers are stopping too, none would accept a leadership.
+    // Skip the transfers if all live peers are stopping too, because none would accept a leadership.
     const { peers, stopOrder } = this.cluster
     if (peers.every((peer) => !this.cluster.isUp(peer) || stopOrder.isStopRequested(peer))) return
     await this.transfers.handOver({ withinMs })

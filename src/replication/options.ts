@@ -36,7 +36,7 @@ export type MultiRaftTiming = RaftTiming & ClusterTiming
 
 export const DEFAULT_TIMING: MultiRaftTiming = {
   heartbeatMs: 100,
-  // With one more heartbeat interval and the election, a paused leader is replaced within a second.
+  // Chosen so that a paused leader is replaced within a second, including one more heartbeat interval and the election.
   electionTimeoutMs: 800,
   rankStepMs: 20,
   firstStepMs: 1000,

@@ -1,5 +1,5 @@
-// The node as its Raft groups see it (`GroupNode`). It owns what the groups share: their scheduling, the limits on catch-up, healing,
-// and their access to the peers.
+// Implements `GroupNode`, the services that all Raft groups of a node share: scheduling, catch-up limits, replica repair and access
+// to the peers.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { isLevelInRange, Level } from '../base/format-level.ts'
@@ -47,7 +47,7 @@ export class ReplicaServices implements GroupNode {
   readonly throttle: CatchUpThrottle
   readonly remoteStarts: TieredStartVerifier
   readonly observer: GroupObserver | undefined
-  /** As `GroupNode.established`. Must not step the group. */
+  /** Called from `GroupNode.established`. It runs inside a Raft step, so it must not start another step of the group. */
   onEstablished: ((group: RaftGroup) => void) | undefined
   readonly #host: StandaloneRaftOptions['env']['host']
   readonly #scheduler: RaftGroupScheduler
@@ -150,7 +150,7 @@ export class ReplicaServices implements GroupNode {
     this.store
       .raiseLevel(level)
       .catch((error: unknown) => {
-        // A full disk is not fatal, because the leader's next attempt triggers a retry.
+        // A full disk is not fatal here, because the level is raised again when the leader retries its append.
         if (!this.#closed && !isDiskError(error, 'ENOSPC')) this.failed('the feature level', error)
       })
       .finally(() => (this.#isRaisingLevel = false))

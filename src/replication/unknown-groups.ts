@@ -23,7 +23,7 @@ export class UnknownGroups {
     if (kind !== 'append' && kind !== 'install' && kind !== 'pre-vote') return
     let wanting = this.#wanted.get(group)
     if (wanting === undefined) {
-      // Evict the oldest entry, because groups that were deleted never open.
+      // At the limit, forget the oldest group. Otherwise entries for deleted groups, which never open, would accumulate.
       const [oldest] = this.#wanted.keys()
       if (this.#wanted.size >= WANTED_MAX && oldest !== undefined) this.#wanted.delete(oldest)
       wanting = new Set()

@@ -1,4 +1,5 @@
-// Cuts copied batches into a write that can follow a log's end: batches that the log has are left out, and offset gaps become fillers.
+// Assembles copied record batches into a write that starts at a log's end offset. Batches already in the log are skipped, and offset
+// gaps are closed with empty filler batches.
 
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { baseOffsetAt, nextOffsetAt, wholeBatchBytesAt } from '../records/batch-header.ts'
@@ -50,7 +51,7 @@ export class BatchWriteBuilder implements BatchesToWrite {
       const length = wholeBatchBytesAt(bytes, at)
       if (length === undefined) throw new DamagedPiece(`${piece.object}: a batch is truncated`)
       const [base, next] = [baseOffsetAt(bytes, at), nextOffsetAt(bytes, at)]
-      // The batches from here on were lost and replaced by those of the next piece.
+      // Stop at the end of the range. The source lost the batches beyond it, and the next range holds their replacements.
       if (base >= piece.to) break
       if (next <= this.from) read.at = at + length
       if (next > this.to) {

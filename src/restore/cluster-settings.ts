@@ -71,7 +71,7 @@ export async function restoreAccess(
   return { users, accessRules: accessRules ?? 0, quotas, configs: before.configs, leftOut }
 }
 
-/** Producers of the old cluster may still be running: the target must not assign their ids to others. */
+/** Makes the target skip the old cluster's producer ids, because those producers may still be running. */
 export async function reserveOldProducerIds(
   cluster: Cluster,
   { nextProducerId }: Pick<MetadataState, 'nextProducerId'>,
@@ -191,7 +191,7 @@ async function restoreDefaults(
       leftOut.push(`cluster-wide config ${name}, which is already set`)
       continue
     }
-    // A shorter retention, for example, would delete records of topics that have nothing to do with this backup.
+    // Skip topic defaults if the target has its own topics. A shorter retention, for example, would delete their records.
     if (isInUse && TOPIC_DEFAULTS.has(name)) {
       leftOut.push(`cluster-wide config ${name}=${value}, which would change the existing topics`)
       continue

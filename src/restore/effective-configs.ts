@@ -38,7 +38,7 @@ export class EffectiveConfigs {
     const known = recorded ?? clusterWide
     this.#source = new Map([...DELETING_NOTHING, ...known])
     this.#assumed = new Set([...DELETING_NOTHING.keys()].filter((name) => !known.has(name)))
-    // A full restore goes on to set the backup's cluster-wide defaults, which the old nodes may have overridden.
+    // Also compare with the targets' defaults after the backup's cluster-wide configs are applied, as a full restore will do.
     this.#targets = [...targets, ...targets.map((target) => new Map([...target, ...clusterWide]))]
   }
 
@@ -55,7 +55,7 @@ export class EffectiveConfigs {
     return new EffectiveConfigs(recorded, metadata, targets)
   }
 
-  /** The configs to set on the topic in addition to its own. */
+  /** Returns the overrides that the topic needs in order to keep the old cluster's defaults. */
   pinned({ configs }: Pick<TopicToRestore, 'configs'>): Readonly<Record<string, string>> {
     const isTiered = configs['remote.storage.enable'] === 'true'
     const pinned = BACKED_UP_DEFAULTS.flatMap((name) => {
@@ -76,7 +76,7 @@ export class EffectiveConfigs {
     return configs[name] ?? this.#source.get(name)!
   }
 
-  /** Whether the topic gets a value only because its real one is unknown. */
+  /** Whether the topic gets a safe fallback value for some config because the backup did not record the old default. */
   isAssumed(topic: Pick<TopicToRestore, 'configs'>): boolean {
     return Object.keys(this.pinned(topic)).some((name) => this.#assumed.has(name))
   }

@@ -37,7 +37,7 @@ export async function finishTopicRestore(
   { name, formerId, partitions }: TopicRestore,
   positions: GroupOffsetsRestorer,
 ): Promise<readonly AbortedAtRestore[]> {
-  // What follows deletes records and overwrites offsets by topic name, so the name must still belong to this restore.
+  // Check that this is still the topic being restored, because the steps below delete records and overwrite offsets by topic name.
   const made = (await describeRestoreStates(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {
     throw new DifferentTopic(`topic ${name} was re-created or lost its chronik.restoring config during the restore`)

@@ -26,7 +26,7 @@ export async function restoreGroupConfigs(
     }
     const refusalOf = (some: typeof missing): Promise<string | undefined> =>
       alterConfig(cluster, resource, Object.fromEntries(some)).then(() => undefined, explanationOf)
-    // Together first, because some are valid only beside another. This cluster's limits may refuse a single one.
+    // Set all configs at once, because some are valid only together. If that is rejected, set them one by one.
     if (missing.length === 0 || (await refusalOf(missing)) === undefined) {
       count += missing.length
       return

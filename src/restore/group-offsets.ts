@@ -23,7 +23,7 @@ interface TopicOffsets extends Pick<OffsetsOfGroup, 'group' | 'isShareGroup'> {
 
 type RestoredTopic = Pick<TopicToRestore, 'name' | 'formerName' | 'formerId'>
 
-/** Errors that skip one group without failing the restore, each with text that completes "the group …". */
+/** Errors that skip one group without failing the restore, mapped to the reason shown to the operator. */
 const REFUSALS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.UNKNOWN_MEMBER_ID, 'has active members'],
   [ErrorCode.NON_EMPTY_GROUP, 'has active members'],
@@ -42,7 +42,7 @@ export async function* offsetsOfTopics(
     for (const { name, topicId, partitions } of topics) {
       const topic = byFormerName.get(name)
       if (topic === undefined || partitions.length === 0) continue
-      // The offsets are older than the metadata, and may be those of a deleted topic with the same name.
+      // Skip offsets that belong to an earlier, deleted topic with the same name.
       if (topicId !== ZERO_UUID && topicId !== topic.formerId) continue
       yield { group, isShareGroup, topic: topic.name, partitions }
     }
@@ -54,7 +54,7 @@ export class GroupOffsetsRestorer {
   readonly #byTopic: ReadonlyMap<string, readonly TopicOffsets[]>
   readonly #coordinators = new Map<string, Coordinator>()
   readonly #restored = new Set<string>()
-  /** Groups whose offsets the cluster rejected, each with text that completes "the group …". */
+  /** The reason for each group whose offsets the cluster rejected, such as "has active members". */
   readonly refused = new Map<string, string>()
 
   private constructor(cluster: Cluster, offsets: readonly TopicOffsets[]) {
@@ -78,14 +78,14 @@ export class GroupOffsetsRestorer {
   }
 
   /**
-   * Restores all groups' offsets for one topic. `ends` are its partitions' log end offsets. Throws RequestError, and TopicNotRestored
-   * after the other groups are done: a group admitted without its offsets would skip records or read them all again.
+   * Restores all groups' offsets for one topic. `ends` are the partitions' log end offsets. If a group fails, throws TopicNotRestored
+   * after trying the others, so that the topic stays closed to consumers. Also throws RequestError.
    */
   async restore(topic: string, ends: readonly number[]): Promise<void> {
     const errors: string[] = []
     await forEachPipelined(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
-      // The leader epochs are another cluster's, so none is sent. Clamp to the log end, because a higher offset, which backups of
-      // version 0.2.0 can have, would reset the group.
+      // Omit the leader epochs, which belong to the old cluster. Cap each offset at the log end, because a 0.2.0 backup can hold
+      // higher offsets, which would make consumers reset.
       const offsets = partitions.map(({ partition, offset, metadata }) => ({
         topic,
         partition,

@@ -1,4 +1,4 @@
-// Writes cut from a backup's pieces must follow the log end without a gap, whatever the backup lacks.
+// Tests that restore writes continue at the log end without a gap, even if offsets are missing from the backup.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

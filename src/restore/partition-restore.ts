@@ -1,4 +1,4 @@
-// The restore of one partition: buffers the pieces read from the backup, and cuts them into writes that follow the log end.
+// Restores one partition: buffers the record batches read from the backup, and assembles them into writes that start at the log end.
 
 import { assert } from '../base/assert.ts'
 import type { PartitionPieces, StoredPiece } from '../backup/open-backup.ts'
@@ -59,19 +59,19 @@ export class PartitionRestore {
     return this.#next >= this.end
   }
 
-  /** The pieces that are not in the log yet, in offset order. */
+  /** The backup's record ranges that are not in the target's log yet, in offset order. */
   get missing(): readonly StoredPiece[] {
     return (this.#pieces?.pieces ?? []).filter(({ to }) => to > this.#next)
   }
 
-  /** Buffers a piece that was read. Pieces must arrive in offset order. */
+  /** Buffers a record range read from the backup. Ranges must arrive in offset order. */
   take(piece: StoredPiece, bytes: Uint8Array): void {
     this.#isTransactional ||= hasTransactionalBatch(bytes)
     this.#needsWideTimestamps ||= this.#level < Level.WIDE_TIMESTAMPS && hasWideTimestamps(bytes)
     this.#read.push({ piece, bytes, at: 0 })
   }
 
-  /** Signals that all pieces have been read. */
+  /** Signals that all of the partition's records have been read from the backup. */
   endRead(): void {
     this.#isRead = true
   }
@@ -105,21 +105,21 @@ export class PartitionRestore {
   /** Returns the next write after the log end: about `bytesMax` bytes, and at least one batch. Throws DamagedPiece. */
   cut(bytesMax: number): BatchesToWrite {
     const cut = new BatchWriteBuilder(this.#next, bytesMax, (batch) =>
-      // Nodes of earlier versions crash on a maximum timestamp that is no safe integer.
+      // Clamp the batch's max timestamp for earlier versions, which crash if it is not a safe integer.
       retired(this.#level < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch),
     )
     for (const read of this.#read) {
       if (!cut.add(read)) return cut
     }
-    // The offsets between the last batch and the end were compacted away, or are below the log start.
+    // Fill the offsets after the last batch with empty batches. Their records were compacted away or deleted.
     if (this.#isRead) cut.fillTo(this.end)
     return cut
   }
 }
 
 /**
- * Retires the batch's producer id, which nodes of version 0.2.0 do not do themselves. Works on a copy, since the store may own the
- * bytes.
+ * Returns the batch with its producer id moved to a reserved range, because 0.2.0 nodes do not do that on restore. The input is not
+ * modified.
  */
 function retired(batch: Uint8Array): Uint8Array {
   if (!hasLiveProducerIdAt(batch, 0)) return batch

@@ -1,4 +1,4 @@
-// Reads the pieces of many partitions from a backup, object by object. Nearby pieces share one request, and memory use is bounded.
+// Reads the record ranges of many partitions from a backup, object by object. Nearby ranges share one request, and memory use is bounded.
 
 import { crc32c } from '../base/crc32c.ts'
 import type { StoredPiece } from '../backup/open-backup.ts'
@@ -36,7 +36,7 @@ export class PieceReader {
     this.#options = options
   }
 
-  /** Returns `bytes` of delivered pieces to the memory budget. */
+  /** Returns `bytes` to the memory budget once that data is no longer buffered. */
   release(bytes: number): void {
     if (bytes === 0) return
     this.#held -= bytes
@@ -49,8 +49,8 @@ export class PieceReader {
   }
 
   /**
-   * Delivers each partition's missing pieces. Calls `onTaken` after a delivery and `onDamaged` for a damaged piece. Throws
-   * ObjectStoreError.
+   * Reads the record ranges that each partition still lacks and passes them to it. Calls `onTaken` after each range, or `onDamaged`
+   * if the range is corrupt. Throws ObjectStoreError.
    */
   async read(
     partitions: readonly PartitionRestore[],
@@ -110,13 +110,13 @@ export class PieceReader {
   }
 }
 
-/** Extracts a piece and checks its CRC. `content` starts at byte `start` of the piece's object. */
+/** Extracts one record range and checks its CRC. `content` starts at byte `start` of the backup object. */
 function checked(content: Uint8Array, piece: StoredPiece, start: number): Uint8Array | Error {
   const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
   return crc32c(own) === piece.crc ? own : corruptBackupError(piece.object)
 }
 
-/** Groups the missing pieces into ranges to read, in the backup's write order, which is also each partition's offset order. */
+/** Groups nearby missing record ranges into single reads, in the backup's write order, which is also each partition's offset order. */
 function* rangesOf(partitions: readonly PartitionRestore[]): Generator<readonly WantedPiece[]> {
   const wanted = partitions
     .flatMap((partition) => partition.missing.map((piece) => ({ piece, partition })))

@@ -38,7 +38,10 @@ export interface RecordSenderHost<P, Result> {
   missing?(partition: P): void
   /** Called when the metadata shows no leader for the partition. */
   leaderless?(partition: P): void
-  /** Called with an error that no retry can fix. If `partition` is given, only it is affected, and it pauses until woken again. */
+  /**
+   * Called with an error that no retry can fix. If `partition` is given, only that partition is affected; it pauses until the next
+   * `wake`.
+   */
   failed(error: unknown, partition?: P): void
 }
 
@@ -146,7 +149,7 @@ export class RecordSender<P extends SendablePartition, Result> {
       this.#ready.delete(partition)
       this.#inFlight.add(partition)
     }
-    // Other partitions may be waiting for the same node.
+    // Schedule another request, because more partitions may be ready for the same node.
     if (this.#ready.size > 0) this.#pumpSoon()
     let results: readonly (Result | undefined)[] = []
     try {
@@ -203,7 +206,7 @@ export class RecordSender<P extends SendablePartition, Result> {
       })
   }
 
-  /** If no node responds, the next pump tries again. */
+  /** Refreshes the topics' metadata. If no node responds, the next send attempt tries again. */
   async #refresh(names: readonly string[]): Promise<void> {
     const { cluster } = this.#host
     try {

@@ -1,5 +1,5 @@
-// The feature level that the target cluster needs for what is restored. Nodes of version 0.2.0 accept transactional batches unchecked and
-// show aborted records to every consumer, so the restore has to refuse them itself.
+// The feature level that the target cluster needs for the restored data. The restore must check it, because 0.2.0 nodes would accept
+// transactional batches and expose aborted records.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'

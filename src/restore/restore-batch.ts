@@ -114,8 +114,8 @@ export class RestoreBatch {
   }
 
   /**
-   * Checks the feature level again before sending, because the plan sees only the backup's index. The index says nothing of
-   * timestamps, and a backup process of version 0.2.0 that outlived its cluster's upgrade has not marked transactional pieces.
+   * Sends the partition's batches after rechecking the feature level against them. The plan used only the backup's index, which omits
+   * out-of-range timestamps and, if written by 0.2.0, transactions.
    */
   #send(partition: PartitionRestore): void {
     const { topic, isTransactional, needsWideTimestamps } = partition

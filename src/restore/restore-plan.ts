@@ -35,7 +35,7 @@ export class RestoreRefused extends Error {
 
 export interface RestorePlan {
   readonly metadata: MetadataState
-  /** Topics to create, with the configs that `effective` adds. */
+  /** Topics to create. They also get the config overrides that `effective` computes. */
   readonly missing: readonly TopicToRestore[]
   /** Topics that an earlier run started to restore. */
   readonly begun: readonly TopicToRestore[]
@@ -70,7 +70,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const there = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const denied = await authorizationProblems(cluster)
   if (denied.length > 0) throw new RestoreRefused(denied)
-  // Metadata lists only the nodes that are up, and replicas are placed on the others too.
+  // Count the nodes in replica lists too, because the Metadata response lists only the nodes that are up.
   const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas))
   const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
   const existing = new Set(there.topics.map(({ name }) => name))
@@ -86,7 +86,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const wanted = chosen.filter(({ name }) => !existing.has(name))
   const { missing, refusals, leftOut } = await validate(cluster, wanted, effective)
   const hasWork = wanted.length + begun.length + complete.length > 0
-  // A topic requested by name is not skipped, unless an earlier run completed it and was interrupted during cleanup.
+  // A name conflict is an error for explicitly requested topics, unless an earlier run restored the topics and only its cleanup is left.
   const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
   const maySkip = options.topics === undefined ? hasWork : isTidying
   const level = await levelOfCluster(cluster)
@@ -164,7 +164,10 @@ async function validate(cluster: Cluster, topics: readonly TopicToRestore[], eff
   return { missing, refusals, leftOut }
 }
 
-/** Metadata does not say which brokers share a machine, so this finds the limit by having the controller validate a topic. */
+/**
+ * Finds the highest replication factor that the cluster accepts, by trial validation. Metadata does not show which brokers share a
+ * machine.
+ */
 async function replicationFactorMax(cluster: Cluster, sample: TopicToRestore, brokers: number): Promise<number> {
   for (let replicationFactor = brokers; replicationFactor > 1; replicationFactor--) {
     const probe = { ...sample, partitions: 1, configs: {}, replicationFactor }

@@ -110,7 +110,7 @@ export class RestoreSender {
     }
     const error = new KafkaError(code, `restore ${partition.topic}-${partition.partition}`, result?.errorMessage)
     const hasTimedOut = this.#hasTimedOut(partition)
-    // A deposed leader that does not know it yet may have a shorter log.
+    // Retry these errors until the timeout: OFFSET_OUT_OF_RANGE may come from a deposed leader with a shorter log.
     const mayPass = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE
     if (mayPass ? hasTimedOut : !error.retriable) this.#host.failed(error, partition)
     else this.#host.delayed(error)

@@ -37,7 +37,7 @@ export function contentFingerprint(content: SchemaContent): string {
   return asGuid(hash.digest('hex'))
 }
 
-/** Identifies the content after the content itself has been deleted. */
+/** A SHA-256 digest of the content. It is kept after permanent deletion, to recognize the same schema later. */
 export function contentDigest(content: SchemaContent): string {
   const { schemaType, schema, references, metadata, ruleSet } = content
   return textDigest(sortedJson([schemaType, schema, references, metadata, ruleSet]))

@@ -54,10 +54,10 @@ export class RegistryExecutor {
       command.kind === 'byId'
         ? table.withId(contextOfSubject(command.scope), command.id)
         : table.withHash(command.guid).filter(({ guid }) => guid === command.guid)
-    // Another context may have the id under this subject.
+    // Defer to the leader if the id may belong to this subject in another context.
     if (command.kind === 'byId' && !isIdContextUnambiguous(versions, command.scope)) return undefined
     const context = this.#queryContext(table, call)
-    // The leader may know a newer subject through which the caller may read the schema.
+    // If access is denied here, ask the leader: it may know a newer subject through which the caller may read the schema.
     if (!context.access.mayReadAny(versions)) return undefined
     return replyOf(undefined, () => runRegistryQuery(context, command))
   }
@@ -85,8 +85,8 @@ export class RegistryExecutor {
   }
 
   /**
-   * Runs a command while the registry's topic does not exist. Only a change with records to write creates the topic, and is then
-   * retried.
+   * Runs a command while the registry's topic does not exist. A change that needs to write creates the topic and tells the caller to
+   * retry.
    */
   withoutTopic(call: RegistryCall): Promise<RegistryReply> {
     const { command } = call

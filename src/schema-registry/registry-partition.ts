@@ -104,7 +104,7 @@ export class RegistryPartition {
     const { clock } = this.#env
     const epoch = this.#partition.serving
     if (epoch === undefined || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER
-    // An earlier change may have timed out without being committed yet.
+    // Wait until the whole log is committed, because an earlier change may have timed out while still uncommitted.
     const end = this.#log.logEnd
     const earlier = await this.#log.whenCommitted(end)
     if (earlier.kind !== 'committed' || !(await this.confirm())) return NOT_REGISTRY_LEADER

@@ -27,7 +27,7 @@ export class RegistryService {
     SCHEMA_REGISTRY_RPC.serve(
       options.calls,
       async (call) => (await this.load()).registry.serve(call),
-      // Reply with an error, because a failed RPC would be retried and reported as a change that may have been made.
+      // Return failures as error replies, because the caller would retry a failed RPC and report an unknown outcome.
       (message) => ({ kind: 'error', code: RegistryErrorCode.storeError, message }),
     )
     this.#requests = metrics.counters({

@@ -36,7 +36,7 @@ export class SchemaRegistry {
   readonly #executor: RegistryExecutor
   readonly #forwarding = new Limiter(FORWARDED_MAX)
   #partition: RegistryPartition | undefined
-  /** The highest offset that any reply has reflected. The local replica answers only once it has reached it, so reads are monotonic. */
+  /** The highest log offset seen in any reply. Local reads are used only once the replica has reached it, which keeps reads monotonic. */
   #seenTo = 0
   #isClosed = false
 
@@ -110,7 +110,7 @@ export class SchemaRegistry {
   async #attempt(call: RegistryCall): Promise<RegistryReply> {
     const { cluster } = this.#options
     if (cluster.topic() === undefined) {
-      // Another node may have created the topic a moment ago.
+      // Catch up with the metadata first, because another node may have just created the topic.
       if (!(await cluster.caughtUp())) return RETRY
       if (cluster.topic() === undefined) return this.#executor.withoutTopic(call)
     }

@@ -19,7 +19,10 @@ export class InvalidSchemaError extends Error {
 
 export class SchemaTooComplexError extends Error {}
 
-/** Runs `parse` and attributes its errors to the named reference, because their line numbers do not refer to the user's text. */
+/**
+ * Runs `parse` and adds the reference's name to any schema error, so that the error's line number is not mistaken for one in the main
+ * schema.
+ */
 export function withReferenceContext<T>(name: string, parse: () => T): T {
   try {
     return parse()
@@ -34,10 +37,13 @@ export function quoteExcerpt(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text)
 }
 
-/** Named types and `$ref`s let a walk go deeper than the text is nested. This many levels fit the stack of any thread. */
+/**
+ * The maximum recursion depth when traversing a schema, chosen to fit any thread's stack. Named types and `$ref`s can make a
+ * traversal deeper than the text's nesting.
+ */
 const WALK_DEPTH_MAX = 500
 
-/** Bounds the steps and the recursion of one walk over schemas. */
+/** Limits the number of steps and the recursion depth of one schema traversal. Throws SchemaTooComplexError when a limit is exceeded. */
 export class StepBudget {
   #steps = 0
   #depth = 0

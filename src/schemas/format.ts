@@ -8,7 +8,7 @@ import type {
   SchemaSource,
 } from './schema.ts'
 
-/** The methods throw InvalidSchemaError and TooComplexError. */
+/** The operations of one schema format. The methods throw InvalidSchemaError or SchemaTooComplexError. */
 export interface SchemaFormat<Parsed> {
   parse(source: SchemaSource, options: SchemaParseOptions): Parsed
   canonical(schema: Parsed): CanonicalSchema

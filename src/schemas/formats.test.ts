@@ -24,7 +24,7 @@ async function refusal(schema: SchemaSource): Promise<string> {
   return result.ok ? 'accepted' : result.problem.message
 }
 
-/** The rules that `reader` breaks, each with its path. */
+/** Returns the compatibility rules that `reader` violates, each with its path. */
 async function broken(
   writer: SchemaSource,
   reader: SchemaSource,

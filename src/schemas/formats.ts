@@ -4,7 +4,7 @@ import { SCHEMA_LIMITS } from './limits.ts'
 import type { CompatibilityCheck, Incompatibility, SchemaFormats, SchemaResult } from './schema.ts'
 import { schemaCharacters, type SchemaEnv, SchemaWorker } from './worker.ts'
 
-/** The worker thread is not started until the first call. */
+/** Creates the registry's schema operations. Their worker thread starts on first use. */
 export function schemaFormats(env: SchemaEnv): SchemaFormats {
   const worker = new SchemaWorker(env)
   return {
@@ -16,7 +16,10 @@ export function schemaFormats(env: SchemaEnv): SchemaFormats {
   }
 }
 
-/** Checks a long history in batches, because copying a job to the worker blocks the event loop. Other jobs can run between batches. */
+/**
+ * Checks a schema against its earlier versions in size-limited batches, newest first. One large job would block the event loop while
+ * it is copied to the worker, and would delay other jobs.
+ */
 async function checkInBatches(
   worker: SchemaWorker,
   check: CompatibilityCheck,

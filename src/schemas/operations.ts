@@ -31,7 +31,8 @@ export function canonicalSchema(
   options: SchemaParseOptions,
 ): CanonicalSchema {
   const canonical = format.canonical(format.parse(source, options))
-  // Printing can lengthen a schema, and what is stored must be accepted when it is read back.
+  // Check the size again, because the canonical form can be longer than the input, and the stored text must pass the same limit when
+  // it is read back.
   const bytes = Math.max(Buffer.byteLength(canonical.text), Buffer.byteLength(canonical.normalized))
   if (bytes > SCHEMA_LIMITS.textBytesMax) {
     throw new InvalidSchemaError(
@@ -107,7 +108,7 @@ function explain(
 
 const shorten = (text: string): string => (text.length > 1000 ? `${text.slice(0, 500)}…${text.slice(-500)}` : text)
 
-/** Turns the errors that a schema can cause into a result. */
+/** Runs `work`, and converts InvalidSchemaError and SchemaTooComplexError to a failed result. */
 export async function asSchemaResult<T>(work: () => Promise<T>): Promise<SchemaResult<T>> {
   try {
     return { ok: true, value: await work() }

@@ -3,7 +3,10 @@
 export const SCHEMA_TYPES = ['AVRO', 'PROTOBUF', 'JSON'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
 
-/** Whether a Protobuf schema is a base64 FileDescriptorProto. Text that declares anything has a semicolon or a brace. */
+/**
+ * Whether Protobuf schema text is a base64 FileDescriptorProto. `.proto` source never matches, because it contains semicolons or
+ * braces.
+ */
 export const isProtoDescriptor = (text: string): boolean => /^[A-Za-z0-9+/]+={0,2}$/.test(text.trim())
 
 export const COMPATIBILITY_LEVELS = [
@@ -61,7 +64,7 @@ export interface Incompatibility extends SchemaDifference {
   readonly version: number
   /** BACKWARD: the new schema cannot read that version's data. FORWARD: that version cannot read the new schema's data. */
   readonly direction: 'BACKWARD' | 'FORWARD'
-  /** All of the above in one line, for the user. */
+  /** A one-line message for the user that combines the other fields. */
   readonly message: string
 }
 
@@ -93,9 +96,9 @@ export interface SchemaFormats {
   /** Returns the conflicts with the newest incompatible version, or an empty list if the schema is compatible. */
   check(check: CompatibilityCheck): Promise<SchemaResult<readonly Incompatibility[]>>
   /**
-   * The schema in one of the REST API's `format`s: `serialized` (Protobuf, a base64 FileDescriptorProto named `fileName`, or
-   * "default") or `resolved` (Avro, with references inlined). `comparable` is a text that is equal for all spellings of a
-   * schema, and is never stored. Any other combination returns the text unchanged.
+   * Renders the schema in an output `format` of the REST API: `serialized` (Protobuf only: a base64 FileDescriptorProto named
+   * `fileName`, or "default") or `resolved` (Avro only: references are inlined). The internal format `comparable` gives the same text
+   * for equivalent schemas, and is never stored. Any other format returns the text unchanged.
    */
   render(schema: SchemaSource, format: string, fileName?: string): Promise<SchemaResult<string>>
   /** Ends the worker thread. Pending and later calls return `busy`. */

@@ -1,4 +1,5 @@
-// The program of the schema worker thread (see `WorkerProgram`). The main thread loads this file for its URL, so it imports only types.
+// The entry point of the schema worker thread (see `WorkerProgram`). The main thread also imports this file, to get its URL, so the
+// schema libraries are imported dynamically.
 
 import type { WorkerHandler } from '../env/workers.ts'
 import type { SchemaFormat } from './format.ts'

@@ -26,7 +26,7 @@ export interface AuthorizationDenial {
   readonly name: string | null
 }
 
-/** An arbitrary resource name with which `allowsAny` checks wildcard ACLs and the no-ACL default. */
+/** A dummy resource name, which `allowsAny` uses to evaluate wildcard ACLs and `allow.everyone.if.no.acl.found`. */
 const ANY_NAME = 'hardcode'
 
 export class AclAuthorizer implements Authorizer {

@@ -99,8 +99,8 @@ export class AclIndex {
   }
 
   /**
-   * Whether the requester may perform the operation on at least one resource of the type. As in Kafka, only ACLs for that operation
-   * or All count, and an Allow ACL counts only if no Deny ACL covers it.
+   * Whether the requester may perform the operation on at least one resource of the type. As in Kafka, implied operations are
+   * ignored, and an Allow ACL does not count if a Deny ACL covers its whole pattern.
    */
   allowsAny({ principal, host }: AclSubject, operation: number, resourceType: number): boolean {
     const principals = this.#types.get(resourceType)?.principals

@@ -23,7 +23,10 @@ export type AclResource = (typeof AclResource)[keyof typeof AclResource]
 /** The name of the single `cluster` resource in ACLs. */
 export const CLUSTER_RESOURCE_NAME = 'kafka-cluster'
 
-/** Kafka's tools know no resource type for subjects, so a subject is the topic resource with this prefix, which no topic name has. */
+/**
+ * ACLs for schema registry subjects are stored as topic ACLs with this name prefix, because Kafka's tools have no subject resource
+ * type. No real topic name can start with the prefix.
+ */
 export const SUBJECT_RESOURCE_PREFIX = '/subjects/'
 
 const { read, write, create, alter, describe, clusterAction } = AclOperation
@@ -40,8 +43,8 @@ export const ACL_OPERATIONS_BY_RESOURCE: { readonly [Type in AclResource]: reado
 }
 
 /**
- * Declares the permissions that a request needs. It enforces nothing: the handler calls the authorizer, and a test compares those
- * calls with this declaration.
+ * Declares the permissions that a request needs. The declaration is not enforced: each handler calls the authorizer itself, and a
+ * test checks that those calls match the declaration.
  */
 export type RequiredPermissions =
   /** No permission is required. */
@@ -58,6 +61,9 @@ export interface PerResourcePermissions {
   readonly delegationToken?: readonly AclOperation[]
   /** User resources are named in the format of `principalText`. */
   readonly user?: readonly AclOperation[]
-  /** Cluster operations that substitute for the per-resource ones, or that are reported in the response. */
+  /**
+   * Operations on the cluster that the handler also checks, either as an alternative to a per-resource permission or to report them
+   * in the response.
+   */
   readonly cluster?: readonly AclOperation[]
 }

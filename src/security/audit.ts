@@ -57,14 +57,14 @@ export type AuditActor = Requester & { readonly clientId?: string | null }
 
 /** The length at which client-chosen names are truncated. No valid topic name is longer. */
 const NAME_CHARACTERS_MAX = 249
-/** A list is split into a new audit record after the item that reaches this many characters. */
+/** Once the items in an audit record reach this many characters, the rest of the list goes into a new record. */
 const LIST_CHARACTERS_MAX = 4_000
 
 export function truncateForAudit(text: string, charactersMax: number = NAME_CHARACTERS_MAX): string {
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text
 }
 
-/** The fields that say who sent a request, and how. */
+/** Returns the audit log fields that identify who sent a request, from where and through which interface. */
 export function actorFields(actor: AuditActor): LogFields {
   const { principal, clientHost, listener, via = 'kafka', clientId } = actor
   return {
@@ -121,7 +121,7 @@ export class FailedLoginLog {
   }
 
   record(failed: FailedLogin): void {
-    // The key omits the reason, which may quote the client, so that one address cannot exhaust the rate limit.
+    // Leave the reason out of the rate-limit key. It may contain client input, so one client could create unlimited keys and flood the log.
     const key = JSON.stringify([failed.host, failed.listener, failed.user])
     this.#log.write('warn', key, 'authentication failed', failedLoginFields(failed))
   }

@@ -8,13 +8,13 @@ export interface Requester {
   readonly principal: Principal
   /** The client's IP address. */
   readonly clientHost: string
-  /** The listener that received the request. Responses give the addresses of other nodes' listeners with the same name. */
+  /** The name of the listener that received the request. Responses advertise each broker's address for this listener. */
   readonly listener: string
   /** The interface used, for the audit log. Defaults to the Kafka protocol. */
   readonly via?: RequestInterface
 }
 
-/** The interface that a request came through. `node`: a node acts on its own configuration. */
+/** The interface that a request came through. `node` means that a node made the change itself, based on its configuration. */
 export type RequestInterface = 'kafka' | 'http' | 'console' | 'node'
 
 /** Makes synchronous authorization decisions, cheap enough to run for each of a request's thousands of partitions. */

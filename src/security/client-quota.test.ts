@@ -43,7 +43,6 @@ function entityOf(path: string): QuotaEntity {
 test("of several matching quotas, the first in Kafka's order of precedence applies", () => {
   for (const first of ORDER.keys()) {
     const set = ORDER.slice(first).map((path, i) => [entityOf(path), { producer_byte_rate: first + i + 1 }] as const)
-    // The order in which they were set does not matter.
     const found = effectiveQuotas(tableOf(set.toReversed()), 'alice', 'app')
     assert.deepEqual(
       found.map(({ value }) => value),
@@ -52,7 +51,6 @@ test("of several matching quotas, the first in Kafka's order of precedence appli
     )
     const own = entityOf(ORDER[first]!)
     assert.deepEqual(found[0]?.entity, own)
-    // A quota is shared only by the entity types that it names.
     assert.deepEqual(found[0]?.sharedBy, {
       ...('user' in own ? { user: 'alice' } : {}),
       ...('client-id' in own ? { 'client-id': 'app' } : {}),

@@ -55,7 +55,7 @@ export function quotaValueProblem(entity: QuotaEntity, name: string, value: numb
     const whose = isClient ? 'users and client ids' : 'addresses'
     return `There is no quota "${name}" for ${whose}; the valid ones are ${Object.keys(known).join(', ')}`
   }
-  // Reject NaN and infinities too, because they may not survive serialization to the controller.
+  // NaN and Infinity are rejected too, because they may not be serialized correctly for the controller.
   if (!Number.isFinite(value) || value <= 0) return `${name} must be greater than 0`
   if (quota.wholeMax === undefined) return undefined
   if (value > quota.wholeMax) return `${name} is too large`

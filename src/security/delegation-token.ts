@@ -40,8 +40,8 @@ export function tokenSecret(key: string, id: string): Uint8Array {
 }
 
 /**
- * Derives a token's SCRAM credential, which takes a millisecond or more. The password is the secret in base64, as Kafka's tools print
- * it.
+ * Derives a delegation token's SCRAM credential, which takes a millisecond or more. The SCRAM password is the token's HMAC in base64,
+ * as Kafka's tools print it.
  */
 export function tokenCredential(mechanism: ScramMechanism, secret: Uint8Array): ScramCredential {
   const password = Buffer.from(secret).toString('base64')

@@ -45,7 +45,7 @@ export function derChildren(value: DerValue | undefined, tag: number = DerTag.se
   return derValues(derContent(value, tag))
 }
 
-/** Throws SyntaxError where the value is missing or has another tag. */
+/** Returns the content bytes of a DER value. Throws SyntaxError if the value is missing or has a different tag. */
 export function derContent(value: DerValue | undefined, tag: number): Uint8Array {
   if (value?.tag === tag) return value.content
   throw new SyntaxError(`an ASN.1 value of type ${tag} is missing`)

@@ -20,8 +20,8 @@ const sha1 = (...parts: readonly Uint8Array[]): Buffer => hash('sha1', Buffer.co
 const utf16 = (password: string): Buffer => Buffer.from(password, 'utf16le').swap16()
 
 /**
- * As in Java, an empty password skips the integrity check. Keys are returned only with a `keyPassword`. Throws SyntaxError,
- * WrongPassword, WrongKeyPassword.
+ * Reads a JKS keystore. As in Java, an empty `password` skips the integrity check. Private keys are returned only if `keyPassword` is
+ * given. Throws SyntaxError, WrongPassword or WrongKeyPassword.
  */
 export function readJks(bytes: Uint8Array, password: string, keyPassword?: string): KeyStoreContents {
   const body = Buffer.from(bytes.subarray(0, -DIGEST_BYTES))
@@ -32,8 +32,8 @@ export function readJks(bytes: Uint8Array, password: string, keyPassword?: strin
 }
 
 /**
- * Parses the entries. Without `withIssuers` (a truststore), a key entry yields only its own certificate and not its issuers, as in
- * Java.
+ * Parses the keystore's entries. If `withIssuers` is false, as for a truststore, only the first certificate of each key's chain is
+ * returned, as in Java.
  */
 function entriesOf(body: Buffer, withIssuers: boolean): KeyStoreContents {
   let at = 4
@@ -65,7 +65,10 @@ function entriesOf(body: Buffer, withIssuers: boolean): KeyStoreContents {
   return { certificates, keys }
 }
 
-/** Decrypts a JKS private key. It lies between a salt and a checksum, XORed with a chain of SHA-1 digests that starts from the salt. */
+/**
+ * Decrypts a JKS private key. The data is a salt, the encrypted key and a checksum. The key is XORed with a chain of SHA-1 digests of
+ * the password and salt.
+ */
 function decrypted(encryptedKeyInfo: Uint8Array, password: string): Uint8Array {
   const data = derContent(derChildren(derValues(encryptedKeyInfo)[0])[1], DerTag.octets)
   const secret = utf16(password)

@@ -54,7 +54,6 @@ test('a certificate and its key can be in separate files', () => {
     )
   const expected = tlsIdentityFromKeyStore(store('node.pem'), PASSWORD)
   assert.deepEqual(fromBoth(certificates, key), expected)
-  // A listener may have its own keystore, whose key takes precedence over the separate key file.
   assert.deepEqual(fromBoth(bytesOf('node.pem'), Buffer.from('another')), expected)
   assert.throws(() => fromBoth(certificates, certificates), /contains no private key/)
 })
@@ -87,7 +86,6 @@ test('the error for an unusable keystore says how to fix it', () => {
     [() => tlsIdentityFromKeyStore(store('node.pem'), 'other'), /does not decrypt its private key/],
   ]
   for (const [act, message] of refusals) assert.throws(act, { name: 'KeyStoreError', message })
-  // The certificate has been rotated, but the key has not.
   const key = tlsIdentityFromKeyStore(store('node.pem'), PASSWORD).key
   const [, authority] = certificatesIn(bytesOf('node.pem'))
   const other = caCertificatesOf({ ...store('keytool-trust.p12') })

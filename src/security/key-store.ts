@@ -25,9 +25,8 @@ export class KeyStoreError extends Error {
 type StoreKind = 'PEM' | 'PKCS12' | 'JKS'
 
 /**
- * Extracts the certificate chain and private key. `keyPassword` decrypts a separately encrypted key. `separateKey` is a PEM key that
- * is used only if the store has none, so a listener with its own keystore need not override the node's key file. Throws
- * KeyStoreError.
+ * Extracts the certificate chain and private key from a keystore, or throws KeyStoreError. `keyPassword` decrypts a separately
+ * encrypted key. `separateKey` is a PEM key that is used only if a PEM keystore contains no key.
  */
 export function tlsIdentityFromKeyStore(store: KeyStore, keyPassword: string, separateKey?: Uint8Array): TlsIdentity {
   if (kindOf(store) === 'PEM') {
@@ -73,7 +72,7 @@ export function caCertificatesOf(store: KeyStore): Uint8Array {
 /** Returns the expiry time of the node's own certificate, in milliseconds since 1970. */
 export function certificateExpiryMs({ certificates }: TlsIdentity): number {
   const [own] = certificatesIn(certificates)
-  // As OpenSSL writes it: `Sep  3 21:40:37 2031 GMT`.
+  // `validTo` is in OpenSSL's format, such as `Sep  3 21:40:37 2031 GMT`.
   const [month = '', day = '', time, year] = certificate(own ?? new Uint8Array()).validTo.split(/ +/)
   const padded = (number: number | string): string => String(number).padStart(2, '0')
   const date = `${year}-${padded(MONTHS.indexOf(month) + 1)}-${padded(day)}T${time}Z`

@@ -1,4 +1,4 @@
-// Checks that a link's problems reveal no name that the principal may not describe.
+// Checks that cluster link problem reports do not reveal resource names that the principal lacks Describe permission for.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -5,7 +5,7 @@ import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME, SUBJECT_RESOURCE_PREF
 
 type May = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
-/** Removes the names that the principal may not describe, and the problems of which no name remains. */
+/** Removes the resource names that the principal may not describe, and drops a problem if none of its names remain. */
 export function visibleLinkProblems<Problem extends LinkProblemSummary>(
   problems: readonly Problem[],
   may: May,

@@ -20,13 +20,16 @@ const setOf = (...operations: readonly number[]): number => operations.reduce((s
 
 const { read, write, alter, describe, describeConfigs, alterConfigs } = AclOperation
 
-/** For each operation, the operations whose Allow ACLs imply it. Deny ACLs imply nothing. */
+/**
+ * Maps an operation to the other operations that imply it: an Allow ACL for Read also allows Describe, for example. Deny ACLs imply
+ * nothing.
+ */
 const IMPLIED_BY: Readonly<Record<number, number>> = {
   [describe]: setOf(read, write, AclOperation.delete, alter),
   [describeConfigs]: setOf(alterConfigs),
 }
 
-/** For each operation, the set of operations whose Allow ACLs allow it. */
+/** Maps each operation to the bit set of operations for which an Allow ACL permits it: itself, All, and those in `IMPLIED_BY`. */
 const ALLOWED_BY: readonly number[] = Array.from(
   { length: OPERATIONS_END },
   (_, operation) => setOf(operation, ALL_OPERATIONS) | (IMPLIED_BY[operation] ?? 0),

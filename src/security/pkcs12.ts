@@ -61,10 +61,10 @@ const CIPHERS: Readonly<Record<string, { readonly name: string; readonly keyByte
   '1.2.840.113549.3.7': { name: 'des-ede3-cbc', keyBytes: 24 },
 }
 
-/** A higher iteration count would block the node for seconds. */
+/** The limit on key derivation iterations. A higher count would block the event loop for many seconds. */
 const ITERATIONS_MAX = 5_000_000
 
-/** Throws WrongPassword, or SyntaxError if the store is corrupt or of an unsupported kind. */
+/** Reads a PKCS#12 store. Throws WrongPassword, or SyntaxError if the store is corrupt or of an unsupported kind. */
 export function readPkcs12(bytes: Uint8Array, password: string): KeyStoreContents {
   const [, authSafe, mac] = derChildren(derValues(bytes)[0])
   const safes = dataOf(authSafe)
@@ -187,7 +187,7 @@ function checkMac(mac: DerValue, content: Uint8Array, password: string): void {
     salt: derContent(salt, DerTag.octets),
   })
   const actual = createHmac(facts.name, key).update(content).digest()
-  // A constant-time comparison is unnecessary, because no attacker who could time it controls the input.
+  // The comparison need not be constant-time, because the input is a local keystore file, not data from a remote client.
   if (Buffer.compare(actual, expectedBytes) !== 0) throw new WrongPassword('the password does not decrypt it')
 }
 

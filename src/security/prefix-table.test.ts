@@ -24,7 +24,6 @@ test('the table behaves like a sorted map, and finds every prefix of a name, lon
       assert.equal(table.get(name), map.get(name))
     }
   }
-  // The table grows to several blocks and is then emptied again.
   for (const share of [10, 8, 5, 2, 0]) {
     for (let i = 0; i < 2_000; i++) {
       const prefix = text()

@@ -1,5 +1,6 @@
-// An immutable sorted map keyed by name prefix, which finds the prefixes of a name without a full scan. Entries are stored in blocks
-// and an update copies only one, because a starting node applies tens of thousands of updates.
+// An immutable sorted map whose keys are name prefixes. It finds all keys that are prefixes of a given name without a full scan.
+// Entries are stored in blocks so that an update copies only one block, which matters because a starting node applies tens of
+// thousands of updates.
 
 import { partitionPoint } from '../base/binary-search.ts'
 
@@ -63,8 +64,8 @@ export class PrefixTable<V> {
   }
 
   /**
-   * Calls `callback` for each stored prefix of `name`, longest first. Every key that sorts between a prefix of the name and the name
-   * itself starts with that prefix, so the next match is no longer than the common prefix of the name and the last entry visited.
+   * Calls `callback` for each stored prefix of `name`, longest first. Each step finds the closest entry at or before the search text.
+   * Any remaining match must also be a prefix of that entry, so the search text is cut to the part that the two share.
    */
   forEachPrefixOf(name: string, callback: (value: V) => void): void {
     let rest = name

@@ -18,7 +18,7 @@ export class PrincipalMapping {
     this.#rules = rules
   }
 
-  /** Throws SyntaxError, which says what is wrong and where. */
+  /** Parses the value of `ssl.principal.mapping.rules`. Throws SyntaxError for an invalid rule. */
   static parse(text: string): PrincipalMapping {
     const rules: MappingRule[] = []
     let rest = text.trim()
@@ -79,8 +79,8 @@ function groupsOf(found: readonly unknown[]): readonly string[] {
 }
 
 /**
- * Expands a replacement like Java: `$1` is the first group, using as many digits as name a group, and a backslash escapes the next
- * character.
+ * Expands a replacement string as Java does. `$n` inserts group n, taking the longest digit sequence that is a valid group number,
+ * and a backslash escapes the next character.
  */
 function expanded(replacement: string, groups: readonly string[]): string {
   return replacement.replaceAll(/\\(.)|\$(\d+)/gsu, (whole, literal?: string, digits = '') => {

@@ -15,8 +15,8 @@ export const ANONYMOUS: Principal = { type: 'User', name: 'ANONYMOUS' }
 export const HTTP_TOKEN_PRINCIPAL: Principal = { type: 'Token', name: 'http' }
 
 /**
- * The principal of a cluster node that makes internal requests on behalf of clients. A client cannot impersonate it, because it is
- * determined by how the request arrives, and an authenticated client is always of type `User`.
+ * The principal of a cluster node that makes internal requests on behalf of clients. Clients cannot impersonate a node, because
+ * authentication always gives them the principal type `User`.
  */
 export function nodePrincipal(nodeId: number): Principal {
   return { type: NODE, name: String(nodeId) }

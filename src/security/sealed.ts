@@ -13,7 +13,7 @@ const TAG_BYTES = 16
 const KEY_BYTES = 32
 const HEAD_BYTES = 1 + SALT_BYTES + NONCE_BYTES
 export const SEAL_RANDOM_BYTES = SALT_BYTES + NONCE_BYTES
-/** Key derivation takes about 0.1 s and 32 MB, because the passphrase may be a weak, human-chosen one. */
+/** The scrypt parameters. They make key derivation deliberately expensive (about 0.1 s and 32 MB), because the passphrase may be weak. */
 const SCRYPT = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 }
 
 /** The passphrase is wrong or the data is corrupt. The two cases cannot be distinguished. */
@@ -49,7 +49,7 @@ export class SecretSealer {
     return new Uint8Array(Buffer.concat([head, salt, nonce, ...encrypted, cipher.getAuthTag()]))
   }
 
-  /** Throws WrongKey. */
+  /** Decrypts the output of `seal`, given the same `about`. Throws WrongKey if decryption fails. */
   open(sealed: Uint8Array, about: string): Uint8Array {
     if (sealed.length < HEAD_BYTES + TAG_BYTES || sealed[0] !== VERSION) {
       throw new WrongKey('these secrets are corrupt, or were encrypted by a later version of Chronik')

@@ -1,4 +1,4 @@
-// A digest that identifies content, for modules that may not import node:crypto.
+// Computes a SHA-256 digest in base64url, for modules that are not allowed to import node:crypto.
 
 import { hash } from 'node:crypto'
 

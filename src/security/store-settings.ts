@@ -1,4 +1,4 @@
-// Interprets Kafka's keystore and truststore settings for both nodes and clients: which files they refer to, and what those contain.
+// Loads TLS certificates and keys as specified by Kafka's keystore and truststore settings, for both nodes and clients.
 
 import { TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
 import type { TlsIdentity, TlsVersion } from '../env/tls.ts'

@@ -1,5 +1,4 @@
-// The node's HTTP server. It opens at the very start, so that it reports liveness, and what the node is waiting for, long before the
-// node is ready.
+// The node's HTTP server. It opens first during startup, so that probes can see that the node is alive and why it is not ready yet.
 
 import type { ApiContext } from '../admin/api/context.ts'
 import type { NodeQuotas } from '../admin/api/quota-meter.ts'
@@ -131,7 +130,7 @@ export class AdminHttp {
     this.#state.readiness = () => ({ ready: false, reason: reason(), waitsForNodes: true })
   }
 
-  /** Serves the data loss API while the node waits for its cluster, because it may not start until a loss is accepted (decision 0023). */
+  /** Serves the data loss API during startup, because startup may be blocked until an operator accepts a loss (decision 0023). */
   async serveLossApi(losses: LossAdmin): Promise<void> {
     if (this.#listener === undefined) return
     const { startupApiContext } = await import('../admin/api/context.ts')
@@ -171,7 +170,7 @@ export class AdminHttp {
     }
     this.#leave = async () => {
       watching.close()
-      // If loading failed, the request already got the error, and there is nothing to close.
+      // Ignore a failed import here: the API request that triggered it has already reported the error.
       const kafka = await loading?.catch(() => undefined)
       kafka?.close()
     }
@@ -199,7 +198,7 @@ const READY = {
 }
 
 interface State {
-  /** Whether a console can show this node's statistics: its own console, or that of shard 0. */
+  /** True if a web console can show this node's statistics, either through the node's own HTTP port or through shard 0. */
   readonly isWatched: boolean
   readonly timers: Timers
   readonly reportsDirectory: string | undefined

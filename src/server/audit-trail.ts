@@ -9,7 +9,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Clock, LogFields, Logger } from '../env/env.ts'
 import type { NodeClientOptions } from './node-client.ts'
 
-/** The number of lines that are buffered before the node serves. */
+/** The maximum number of audit lines to buffer during startup, before the producer is available. */
 const EARLY_MAX = 1_000
 const BUFFER_BYTES = 4 * 1024 * 1024
 const DELIVERY_MS_MAX = 600_000

@@ -57,7 +57,7 @@ export type { NodeListener }
 
 interface Parts {
   readonly nodeId: number
-  /** Resolves when the node was removed from its cluster and has closed everything but HTTP. */
+  /** Resolves when the node has been removed from its cluster and has closed everything except its HTTP port. */
   readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
   readonly http: { readonly host: string; readonly port: number } | undefined
@@ -74,15 +74,15 @@ interface Parts {
   readonly closing: CleanupStack
 }
 
-/** How long a stopping node spends transferring its leaderships. The remaining partitions hold elections. */
+/** How long a stopping node spends transferring leaderships. Partitions that it still leads afterwards hold an election. */
 const LEAVE_MS_MAX = 1_000
 
 /** A running node. */
 export class Chronik {
   readonly nodeId: number
   /**
-   * Resolves when the node was removed from its cluster and has stopped serving. It keeps only its HTTP port, where `/readyz` says so,
-   * until `stop`.
+   * Resolves when the node has been removed from its cluster and has stopped serving. The HTTP port stays open until `stop`, and
+   * `/readyz` reports the removal.
    */
   readonly removed: Promise<void>
   readonly listeners: readonly NodeListener[]
@@ -90,7 +90,7 @@ export class Chronik {
   readonly http: { readonly host: string; readonly port: number } | undefined
   /** The schema registry's own port; undefined without `chronik.schema.registry.address`. */
   readonly registryAddress: { readonly host: string; readonly port: number } | undefined
-  /** The schema registry without HTTP. */
+  /** Direct access to the schema registry, without going through HTTP. */
   readonly registry: Pick<Broker['registry'], 'answer' | 'resolve'>
   readonly clusterId: string
   readonly dataDir: string
@@ -173,7 +173,7 @@ export class Chronik {
   }
 }
 
-/** The inputs that stay the same when startup begins again under a new identity. */
+/** The inputs that are reused if startup has to begin again because the node's identity changed. */
 interface StartBasis {
   readonly world: Env
   readonly dataDir: string
@@ -270,7 +270,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
 
   options.observer?.follows?.(controller)
 
-  // The group coordinator gets its first partition when the broker opens.
+  // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state
   const groups = openGroups(env, { controller, host, shareState }, closing)
   const objects = await openObjectStorage({
@@ -376,7 +376,7 @@ function newBroker(
   })
 }
 
-/** A node without a known controller is cut off from the majority, so its metadata may be stale and cannot be changed. */
+/** Reports not ready while no controller is known, because the node is then cut off from the majority and its metadata may be stale. */
 function readiness({ controllerId }: MetadataView, once: InitialSyncWatch | undefined): Readiness {
   if (controllerId !== undefined) return once?.readiness() ?? { ready: true }
   return { ready: false, reason: 'no controller is known: a majority of the nodes is down or unreachable' }
@@ -387,7 +387,7 @@ const auditTrail = (
   parts: Omit<ConstructorParameters<typeof AuditTrail>[0], 'topic'>,
 ): AuditTrail => new AuditTrail({ topic, ...parts })
 
-/** Wraps the environment to record log lines as cluster events and, in a cluster, to wait for the node's host name before listening. */
+/** Wraps the environment so that log lines are recorded as cluster events, and a cluster member waits for DNS before listening. */
 function watched(
   world: Env,
   { cluster }: ChronikOptions,

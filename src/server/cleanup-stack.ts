@@ -2,7 +2,7 @@
 
 export class CleanupStack {
   readonly #steps: { readonly name: string; readonly close: () => Promise<void> | void }[] = []
-  /** Each run waits for the previous one, which preserves the closing order. */
+  /** The latest `run` call. The next call waits for it, so that components close in order. */
   #running: Promise<unknown> | undefined
 
   add(name: string, close: () => Promise<void> | void): void {
@@ -15,8 +15,8 @@ export class CleanupStack {
   }
 
   /**
-   * Closes everything that was added after `mark`, exactly once, and continues after failures. Returns an error that names every
-   * failure and has the first as its cause, or undefined.
+   * Closes everything added after `mark`, in reverse order, and continues after failures. Returns one error that lists all failures,
+   * or undefined if there were none.
    */
   run(mark = 0): Promise<Error | undefined> {
     const running = this.#running?.then(() => this.#close(mark)) ?? this.#close(mark)

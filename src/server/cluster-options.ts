@@ -1,5 +1,5 @@
-// The options for founding or joining a cluster, and their validation. Every founder must have the same list of founders (law R6). A
-// cluster forms only when all of them are empty and agree on that list.
+// The options for creating or joining a cluster, and their validation. A cluster forms only when all its founders (the initial nodes)
+// have empty data directories and the same `peers` list (law R6).
 
 import { asNodeId } from '../base/brand.ts'
 import { hostPort, isLoopback, isWildcardAddress } from '../base/hosts.ts'
@@ -20,24 +20,25 @@ export interface ClusterPeer extends RaftAddress {
 export interface ClusterOptions {
   /** Where this node listens for its peers. */
   readonly raft: RaftAddress
-  /** Where the other nodes reach this one. Absent: its entry in `peers`, or else `raft`. */
+  /** The address at which other nodes reach this node. Defaults to this node's entry in `peers`, or else to `raft`. */
   readonly advertisedRaft?: RaftAddress
   /**
-   * The nodes that found the cluster, this one included, with the addresses where the others reach them. Nodes that join or leave later
-   * do not change this list. Without `peers` and `join`, an empty directory founds a cluster of one node that others can join.
+   * The cluster's initial nodes, including this one, with their advertised Raft addresses. The list stays the same when nodes join or
+   * leave later. Without `peers` and `join`, a node with an empty directory creates a one-node cluster that others can join.
    */
   readonly peers?: readonly ClusterPeer[]
   /**
-   * Raft addresses of any members of a running cluster, through which an empty directory joins it. Together with `peers`, all nodes can
-   * have the same options: a node that `peers` lists, by its id or else by its address, is that founder, and any other node joins.
+   * Raft addresses of members of a running cluster, which a node with an empty directory contacts to join. If `peers` is set too, a
+   * node listed there (by id, or else by address) acts as a founder and any other node joins, so all nodes can share the same
+   * options.
    */
   readonly join?: readonly RaftAddress[]
   /** Shared by all nodes. A peer that cannot prove that it knows the secret is rejected. Required unless all addresses are loopback. */
   readonly secret?: string
   /**
-   * The id of this node's permanently lost data directory, which the current, empty directory replaces. The id appears in the error
-   * that rejects an empty directory. It has no effect after the replacement. Several ids may be separated by commas; those of other
-   * nodes are ignored.
+   * The id of this node's permanently lost data directory, which authorizes replacing it with the current, empty one. The error that
+   * rejects an empty directory shows this id. The option is ignored once the replacement is done. It may list several comma-separated
+   * ids, and ids of other nodes are ignored.
    */
   readonly lostDirectory?: string
 }
@@ -58,7 +59,7 @@ export function founderOf(
   return peers.find((peer) => peer.nodeId === (nodeId ?? 1))
 }
 
-/** Where the other nodes reach this one. `nodeIdType`: as given in the options. */
+/** The Raft address at which other nodes reach this node. `nodeId` is the id from the options, if any. */
 export function raftAddressOf(nodeId: number | undefined, cluster: ClusterOptions): RaftAddress {
   const { host, port } = cluster.advertisedRaft ?? founderOf(nodeId, cluster) ?? cluster.raft
   return { host, port }
@@ -186,8 +187,8 @@ function secretProblem(cluster: ClusterOptions): string | undefined {
 const SECRET_BITS_MIN = 100
 
 /**
- * A warning for a secret that could be guessed offline from a recorded handshake. The estimate is rough: it recognizes short and
- * repetitive secrets and words, and passes 128 random bits in hex, in base64 or as a UUID.
+ * Returns a warning if the secret could be guessed offline from a recorded handshake. The heuristic flags short, repetitive and
+ * word-like secrets, and accepts 128 random bits in hex, in base64 or as a UUID.
  */
 export function secretWeakness(secret: string): string | undefined {
   const unit = /^(.+?)\1+$/s.exec(secret.slice(0, 1000))?.[1] ?? secret

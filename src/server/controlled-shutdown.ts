@@ -18,14 +18,14 @@ import {
 import { type MachineStop, StopStage } from './shard.ts'
 
 const CHECK_INTERVAL_MS = 250
-/** A node with many replicas spends at most this fraction of its time checking them. */
+/** The maximum fraction of time spent checking replicas, which lengthens the check interval on nodes with many replicas. */
 const CHECK_TIME_SHARE = 0.2
-/** No warning is logged this early, because during a full cluster shutdown every node is signalled within this time. */
+/** How long to wait before logging a warning. In a full cluster shutdown, the other nodes get their signal within this time. */
 const SILENT_MS = 1_000
 const REPORT_INTERVAL_MS = 30_000
-/** At most this much time between two checks counts as observed, because a paused process has not watched the cluster. */
+/** The most that one interval between checks adds to `spareMs`, so that time during which this process was paused does not count. */
 const SEEN_MS_MAX = 1_000
-/** Nodes whose builds do not report reachability are assumed to have reconnected to a restarted node within this time. */
+/** How long after a node restarts its peers are assumed to have reconnected, if they are too old to report reachability. */
 const NOTICED_MS = 10_000
 
 export interface ControlledShutdownOptions extends ReplicaHolder {
@@ -39,7 +39,7 @@ export interface ControlledShutdownOptions extends ReplicaHolder {
 
 /** The result of one check of the cluster. */
 interface ShutdownCheck {
-  /** How long this state must last before the node may stop. Undefined if the node is needed. */
+  /** How long this result must hold before the node may stop. Undefined if the cluster still needs the node. */
   readonly goesAfterMs: number | undefined
   readonly waitsFor: string
 }
@@ -76,7 +76,7 @@ export class ControlledShutdown {
     const turn = node.cluster.stopOrder.begin()
     if (machine !== undefined) node.cluster.stopOrder.postpone(await machine.agreeOnTurn(turn))
     let lookedMs = this.#nowMs
-    /** How long the node has not been needed. Undefined while it is needed. */
+    /** How long the cluster has been able to do without this node. Undefined while the node is needed. */
     let spareMs: number | undefined
     for (let handedOver = false; ;) {
       await node.cluster.stopOrder.exchange()
@@ -98,7 +98,7 @@ export class ControlledShutdown {
         continue
       }
       if (stage === StopStage.NEEDED && handedOver) {
-        // Become eligible to lead again. If another node has since gone and this one has the longest log, no other replica can lead.
+        // The node is needed again, so let it lead again. It may now have the longest log, in which case no other replica can be elected.
         node.cluster.stay()
         handedOver = false
       }
@@ -145,7 +145,7 @@ export class ControlledShutdown {
     }
   }
 
-  /** Returns a human-readable reason why the peer cannot be relied on, or undefined if it can. */
+  /** Returns a human-readable reason why the peer cannot take over from this node, or undefined if it can. */
   #peerProblem(peer: NodeId): string | undefined {
     const { cluster } = this.#options.node
     const { stopOrder } = cluster
@@ -153,7 +153,7 @@ export class ControlledShutdown {
     if (stopOrder.goesFirst(peer)) return 'stops first'
     if (!cluster.isLeaderEligible(peer)) return 'has a full or stalled disk, or is stopping'
     const isFresh = this.#nowMs - (cluster.upSinceMs(peer) ?? 0) < NOTICED_MS
-    // The remaining nodes must reach each other. Also, a leader knows the lag only of followers that it reaches.
+    // Every other live node must reach the peer, both to form a quorum and so that leaders know the peer's replication lag.
     for (const other of cluster.peers) {
       if (other === peer || !cluster.isUp(other)) continue
       const reaches = stopOrder.reaches(other, peer) ?? !isFresh

@@ -48,7 +48,7 @@ export async function nodeCertificates(node: {
   return { listeners, http }
 }
 
-/** HTTPS is offered whenever the node has a certificate for it. */
+/** True if the HTTP port should serve HTTPS, which it does if a keystore is configured or encryption is required. */
 function wantsHttps(
   { http, httpEncryption }: Pick<ChronikOptions, 'http' | 'httpEncryption'>,
   given: ConfigTexts,
@@ -59,7 +59,7 @@ function wantsHttps(
   return isThere || httpEncryption === 'required'
 }
 
-/** HTTP never requires a client certificate, because callers may authenticate in other ways. */
+/** Loads the HTTP port's certificates. Client certificates are at most optional there, because callers can also use passwords or tokens. */
 function readForHttp(env: CertificatesEnv, given: ConfigTexts): Promise<ListenerCertificates> {
   const auth = listenerConfigText(given, HTTP, 'ssl.client.auth') ?? ''
   return readNamed(env, { name: HTTP, auth: auth === 'required' ? 'requested' : auth }, given)
@@ -70,7 +70,7 @@ function read(
   { name, securityProtocol }: ListenerOptions,
   given: ConfigTexts,
 ): Promise<ListenerCertificates> {
-  // SASL clients present no certificate, unless the listener's own `ssl.client.auth` requests one.
+  // On a SASL_SSL listener, only the per-listener `ssl.client.auth` applies. The node-wide setting is ignored, as in Kafka.
   const auth =
     securityProtocol === 'SASL_SSL'
       ? ownListenerConfigText(given, name, 'ssl.client.auth')
@@ -78,7 +78,7 @@ function read(
   return readNamed(env, { name, auth: auth ?? '' }, given)
 }
 
-/** Throws OptionsError, which names the listener and says what to do. */
+/** Loads one listener's certificates. Throws an OptionsError that names the listener if they are unusable. */
 async function readNamed(
   env: CertificatesEnv,
   { name, auth }: { readonly name: string; readonly auth: string },

@@ -1,4 +1,4 @@
-// The first user of a cluster, without whom nobody could authenticate to create others. It is created once in the life of a cluster.
+// Creates the cluster's first user, who can then authenticate and create others. This happens only once per cluster.
 
 import { Level } from '../base/format-level.ts'
 import { credentialText, hasHadUsers, type UserChange } from '../controller/alter-users.ts'
@@ -27,7 +27,10 @@ interface Parts {
   readonly listeners: readonly NodeListener[]
 }
 
-/** Resolves once the cluster has had a user. Below the feature level of users it resolves at once, and creates the user later. */
+/**
+ * Creates the first user unless the cluster has ever had one. If the feature level does not support users yet, returns immediately
+ * and creates the user after the upgrade.
+ */
 export async function makeFirstUser(
   { env, controller, closing, listeners }: Parts,
   user: ChronikOptions['firstUser'],
@@ -51,12 +54,12 @@ export async function makeFirstUser(
   const make = async (): Promise<void> => {
     const changes = changesFor(user, env)
     await retryControllerCommand('to create the first user', env, async () => {
-      // The controller checks this too, but one of version 0.2.0 only checks that there is no user at the moment.
+      // Check here too, because a 0.2.0 controller checks only that no user exists now, not that none ever did.
       if (hasHadUsers(controller.image)) return DONE
       const [result] = await controller.alterUsers(changes, { firstOnly: true })
       return result ?? DONE
     })
-    // Every node tries, each with its own salts. The node whose credentials were stored writes the audit record.
+    // All nodes race to create the user. Only the winner, recognized by its random salt, writes the audit record.
     const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(credentialText)
     if (!stored.some(({ salt }) => salt === changes[0]?.credential?.salt)) return
     auditChange(env.log, CONFIGURED, {

@@ -45,7 +45,8 @@ export function* heldReplicas({ nodeId, controller, node }: ReplicaHolder): Gene
       if (!partition.replicas.includes(nodeId)) continue
       const id = logIdOf(topic, partition.index)
       const { voters, epoch = NO_EPOCH } = membershipOf(partition)
-      // The local log learns of a voter change before the controller does, unless it is behind the recorded epoch.
+      // Prefer the Raft group's voter set, which changes before the controller's does, unless the local log is behind the
+      // controller's epoch.
       const group = node.get(id)
       const voterSet = group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
       if (!voterSet.has(nodeId)) continue

@@ -72,7 +72,6 @@ test('a node reports why it cannot reach its peers while the cluster forms', asy
   const env = { ...nodeEnv({ log: { level: 'error' } }), network: new NodeNetwork(names) }
   const peers = [
     { nodeId: 1, host: '127.0.0.1', port: port + 1 },
-    // A node that listens only on loopback needs no secret.
     { nodeId: 2, host: 'localhost', port: port + 2 },
   ]
   const start = (nodeId: number, http?: { host: string; port: number }): Promise<Chronik> =>

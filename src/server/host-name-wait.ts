@@ -1,5 +1,5 @@
-// Waits for the node's own host name before listening on it. A cluster member may start before its name resolves to it, because an
-// orchestrator updates DNS only once the node runs.
+// Waits until the node's host name resolves to this machine before listening on it. Orchestrators update DNS only after the node has
+// started.
 
 import { hostPort, isIpAddress } from '../base/hosts.ts'
 import type { Env } from '../env/env.ts'
@@ -8,11 +8,11 @@ import { retry, type RetryLoop } from '../env/retry.ts'
 
 type World = Pick<Env, 'clock' | 'timers' | 'log'>
 
-/** A name that is still wrong after this time is mistyped or belongs to another machine. */
+/** How long to wait for DNS. After this, the host name is assumed to be mistyped or to belong to another machine. */
 const WAIT_MS_MAX = 60_000
 const RETRY_MS = 200
 
-/** Returns a reason to wait if a DNS update may fix the error. A wrong IP address is permanent. */
+/** Describes the error if a DNS update could fix it. Returns undefined for other errors, and if the host is an IP address. */
 function reasonToWait(error: unknown, { host }: NetAddress): string | undefined {
   if (!(error instanceof NetError) || isIpAddress(host)) return undefined
   if (error.code === 'ENOTFOUND') return `its own host name ${host} does not resolve`
@@ -22,8 +22,8 @@ function reasonToWait(error: unknown, { host }: NetAddress): string | undefined 
 }
 
 /**
- * Retries `listen` for up to a minute until the host name resolves to this machine, then fails with its error. Reports each reason to
- * `onWaiting`.
+ * Retries `listen` for up to a minute while the host name does not resolve to this machine, then throws the last error. Calls
+ * `onWaiting` whenever the reason changes.
  */
 export async function listenWhenResolvable<T>(
   env: World,
@@ -51,8 +51,8 @@ export async function listenWhenResolvable<T>(
 }
 
 /**
- * For a cluster member, wraps `listen` with `listenWhenResolvable`. A standalone node does not wait, because its name is more likely
- * mistyped.
+ * Returns a network whose `listen` waits for DNS if the node is a cluster member. A standalone node fails immediately, because its
+ * host name is more likely just mistyped.
  */
 export function dnsWaitingNetwork(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
   const { network } = env

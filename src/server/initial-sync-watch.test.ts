@@ -66,7 +66,7 @@ test('a node does not count as in sync because its leader dies while it is catch
     cluster.simulation.network.setLink(other, 'node-3', { bytesPerMs: 50 })
   }
   await cluster.boot(3)
-  // Longer than the node waits for partitions that have had no leader since it started.
+  // Wait longer than LEADERLESS_MS_MAX, after which a leaderless partition no longer blocks readiness.
   await cluster.pass(40_000)
   cluster.kill(1)
   for (let i = 0; i < 50; i++) {

@@ -1,6 +1,6 @@
-// Tracks whether all of a node's replicas have been in sync once since startup, for `/readyz?in-sync`, on which a rolling restart
-// waits. Queries are served from memory, because a node may hold tens of thousands of replicas. Polling stops once the condition is
-// met.
+// Tracks whether all of a node's replicas have caught up since startup. Rolling restarts wait for this through `/readyz?in-sync`. The
+// result is computed in the background, because a node may hold tens of thousands of replicas, and polling stops once all have caught
+// up.
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { LogId } from '../base/brand.ts'
@@ -11,16 +11,16 @@ import { Turns } from '../env/turns.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
 
-/** Leaders report lagging replicas twice a second. */
+/** Slightly longer than the 500 ms interval at which leaders report lagging replicas. */
 const CHECK_INTERVAL_MS = 600
-/** After this many checks, all replicas are rechecked and not only the missing ones, because topics may have been deleted. */
+/** Every this many checks, reread all replicas instead of only the lagging ones, in order to notice deleted topics. */
 const CHECKS_PER_ROUND = 10
 /**
  * The number of consecutive checks in which all replicas must be in sync. A new leader treats all replicas as in sync for a second,
  * and reports lagging ones half a second later, so the checks must span longer than that.
  */
 const CONFIRMING_CHECKS = 4
-/** A partition that is leaderless for this long is missing more than this node, so readiness stops waiting for it. */
+/** After this long without a leader, a partition no longer blocks readiness, because it must be waiting for other nodes too. */
 const LEADERLESS_MS_MAX = 30_000
 
 export interface InitialSyncWatchOptions extends ReplicaHolder {
@@ -30,7 +30,7 @@ export interface InitialSyncWatchOptions extends ReplicaHolder {
 
 export class InitialSyncWatch {
   readonly #options: InitialSyncWatchOptions
-  /** The replicas held at startup. Later ones start in sync, and would block readiness if topics were created continuously. */
+  /** The replicas that existed at startup. Newer ones are ignored, so that continuous topic creation cannot block readiness. */
   readonly #held = new Set<LogId>()
   /** When each log was first seen without a leader. */
   readonly #leaderlessSinceMs = new Map<LogId, number>()

@@ -1,4 +1,5 @@
-// Kafka connections from a node to itself and to other nodes. They authenticate as a node, without SASL. The local one uses no socket.
+// Opens Kafka protocol connections from this node to itself (in process) and to other nodes. They are authenticated as a node,
+// without SASL.
 
 import type { Broker } from '../broker/broker.ts'
 import type { NodeId } from '../base/brand.ts'
@@ -8,7 +9,7 @@ import { InnerNetwork } from '../env/inner-network.ts'
 import type { Connection } from '../env/network.ts'
 
 export interface InternalConnector {
-  /** Fails with NetError. Its code is NOT_TAKEN if the other node's build does not support such connections. */
+  /** Fails with NetError, with the code HANDSHAKE_REFUSED_CODE if the other node is too old to accept such connections. */
   connect(to: NodeId, timeoutMs: number): Promise<Connection>
 }
 

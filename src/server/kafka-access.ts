@@ -13,7 +13,7 @@ import { Limiter } from '../env/limiter.ts'
 import type { NetAddress } from '../env/network.ts'
 import { NodeClient, type NodeClientOptions, REQUEST_MS_MAX } from './node-client.ts'
 
-/** Each scan may hold tens of megabytes. */
+/** The limit on concurrent record scans, each of which may hold tens of megabytes. */
 const SCANS_MAX = 2
 
 export interface KafkaAccessOptions extends NodeClientOptions {

@@ -20,7 +20,10 @@ import {
   tlsVersionsFromSettings,
 } from '../security/store-settings.ts'
 
-/** The polling interval. New files are loaded only when two polls agree, because a certificate and its key are written separately. */
+/**
+ * How often to poll the files. Changed files are loaded only once two polls see the same content, because the certificate and key are
+ * not written atomically.
+ */
 const CHECK_INTERVAL_MS = 10_000
 
 export type CertificatesEnv = Pick<Env, 'clock' | 'disk' | 'log' | 'timers'>
@@ -141,7 +144,7 @@ export class ListenerCertificates implements ListenerEncryption {
       const isRefused = error instanceof Error && error.name === 'NetError'
       const reason = isRefused ? error.message : certificatesProblem(error)
       if (reason === undefined) throw error
-      // Treat unreadable files as empty, so that the problem is logged only once.
+      // Remember a read failure as an empty set of files, so that the warning below is logged only once.
       if (error instanceof DiskError) {
         if (this.#seen.size === 0) return
         this.#seen = new Map()

@@ -76,7 +76,7 @@ export class NodeClient {
         try {
           return await this.#options.own.connect(to, options?.timeoutMs ?? CONNECT_MS_MAX)
         } catch (error) {
-          // Older builds do not accept client connections on the inter-node transport.
+          // Fall back to the Kafka listener if the peer is too old to accept client connections on the inter-node transport.
           const isOlder = error instanceof NetError && error.code === HANDSHAKE_REFUSED_CODE
           if (!isOlder) throw error
           return network.connect(address, options)

@@ -58,7 +58,7 @@ export class ObjectStorage {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
     this.#options = options
     this.#tiers = new MetadataTiers({ controller, env })
-    // Clusters may share a bucket.
+    // Prefix all keys with the cluster id, because several clusters may share a bucket.
     const folder = new ObjectFolder(options.store, controller.image.clusterId)
     this.#lists = new TierLists(folder)
     this.#fence = new BucketFence({
@@ -151,20 +151,20 @@ export class ObjectStorage {
     return this.#options.controller.image.topicsById.get(topicId)?.name
   }
 
-  /** Reports a wrong object store at startup instead of at the first tiered read. The node serves regardless. */
+  /** Checks the object store at startup, so that a misconfiguration is logged early. A failure does not stop the node. */
   async #tryStore(): Promise<void> {
     const { log } = this.#options.env
     try {
       await this.#findTier()
     } catch (error) {
-      // Nothing awaits this call, so an uncaught error would end the process.
+      // Log even unexpected errors instead of throwing, because an unhandled rejection would end the process.
       const isExpected = error instanceof ObjectStoreError
       const text = isExpected ? error.message : error instanceof Error ? error.stack : String(error)
       log.error('tiered storage cannot be read', { error: text })
     }
   }
 
-  /** One partition is enough to know whether this is the store that the cluster used before. */
+  /** Reads one partition's manifest to verify that the configured store holds this cluster's tiered data. */
   async #findTier(): Promise<void> {
     const { env, controller } = this.#options
     for (;;) {
@@ -177,7 +177,7 @@ export class ObjectStorage {
       } catch (error) {
         if (!(error instanceof ObjectStoreError) || error.code !== 'not-found') throw error
       }
-      // The partition's leader may have replaced the manifest.
+      // The partition's leader may just have replaced the manifest, so refresh the metadata before reporting it missing.
       if ((await controller.catchUp()).errorCode !== ErrorCode.NONE) return
       if (this.#tiers.stateOf(log)?.manifest !== manifest) continue
       env.log.error(
@@ -189,7 +189,7 @@ export class ObjectStorage {
     }
   }
 
-  /** Skips deleted topics, because their objects are deleted before their metadata. */
+  /** The first tiered partition of an existing topic. Deleted topics are skipped, because their objects may already be gone. */
   #firstTier(): readonly [LogId, TierState] | undefined {
     const { tiers, topicsById } = this.#options.controller.image
     for (const tier of tiers) if (topicsById.has(tieredPartitionOf(tier[0]).topicId)) return tier
@@ -229,7 +229,7 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
   }
 }
 
-/** Includes topics that are no longer tiered, because their remaining data in tiered storage is still trimmed. */
+/** The partitions for the uploader. Includes topics with tiering turned off, whose remote data is still subject to retention. */
 function* copied(partitions: Broker['partitions'], tiers: MetadataTiers) {
   for (const partition of partitions.all()) {
     const { topic, log, isTiered, config } = partition

@@ -1,4 +1,4 @@
-// Builds the operator's view of the cluster from this node's parts.
+// Assembles the cluster admin interface from this node's components.
 
 import { type LeaderMoves, NodeClusterAdmin, type PeerNodeStatus } from '../admin/node-cluster-admin.ts'
 import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'

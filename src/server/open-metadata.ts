@@ -27,7 +27,7 @@ import { OptionsError } from './options.ts'
 import { retryControllerCommand } from './registration.ts'
 import { METADATA_LOG_CONFIG, type NodeReplication, majorityWaitReason } from './replication.ts'
 
-/** Late-bound references for components that are created before the components they use. */
+/** References that are filled in during startup, for components that are created before their dependencies. */
 export interface LateBoundParts {
   metadata?: MetadataView
   http?: AdminHttp
@@ -35,7 +35,7 @@ export interface LateBoundParts {
   readonly broker: PromiseWithResolvers<Broker>
 }
 
-/** Opens the metadata log and its controller, and catches up at least to where this node was when it last ran. */
+/** Opens the metadata log and its controller, and replays the metadata at least as far as this node had before it stopped. */
 export async function openMetadata(
   parts: NodeReplication & {
     readonly env: Env
@@ -120,7 +120,7 @@ function followLevel(parts: {
 
 const CONTROLLER_CALL_MS_MAX = 15_000
 
-/** A command for the leader of the metadata log. The controller encodes and checks the bodies itself. */
+/** The RPC that forwards a command to the active controller. The controller encodes and validates the bodies itself. */
 export const CONTROLLER_RPC = defineRpc({
   name: 'CONTROLLER',
   since: Level.FIRST,

@@ -1,4 +1,4 @@
-// Opens tiered storage if an object store is configured. Other nodes do not load its code.
+// Opens tiered storage if an object store is configured. Without one, the tiered storage code is never loaded.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { MeteredStore, ObjectStoreMetrics } from '../objects/object-store-metrics.ts'
@@ -32,7 +32,10 @@ export async function openObjectStorage(
   return opened
 }
 
-/** Logs once if the cluster has tiered data. This node then uploads nothing, keeps all data on disk, and cannot read tiered records. */
+/**
+ * Logs an error, once, if the cluster has tiered data but this node has no object store to read it from. Returns a function that
+ * unsubscribes.
+ */
 function reportMissingStore({ controller, env }: Pick<ObjectStorageOptions, 'controller' | 'env'>): () => void {
   let isTold = false
   const tell = (): void => {

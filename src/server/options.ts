@@ -17,7 +17,7 @@ import { securityProblem } from './security-problems.ts'
 import type { ShardContext } from './shard.ts'
 
 export interface ListenerOptions {
-  /** As in Kafka's `listeners`. Clients of a listener get the addresses of all nodes' listeners with this name. */
+  /** The listener name, as in Kafka's `listeners`. Clients get the addresses of the listeners with the same name on all nodes. */
   readonly name: string
   /** Defaults to PLAINTEXT. Required if `name` is the name of another security protocol. */
   readonly securityProtocol?: SecurityProtocol
@@ -30,7 +30,7 @@ export interface ListenerOptions {
 }
 
 export interface ChronikOptions {
-  /** Kafka's `node.id`. Absent: the id in the data directory, the one that the cluster assigns when the node joins, or 1. */
+  /** Kafka's `node.id`. Defaults to the id stored in the data directory, the id assigned on joining a cluster, or 1. */
   readonly nodeId?: number
   /** An absolute path, created if missing. Defaults to a temporary directory that is deleted when the node stops. */
   readonly dataDir?: string
@@ -55,8 +55,8 @@ export interface ChronikOptions {
   /** Who may read `/metrics`: anyone who can reach the port (the default), or only callers with Describe on the cluster. */
   readonly httpMetrics?: 'all' | 'rights'
   /**
-   * The initial user, created if the cluster has never had one, so that it is reachable when every listener requires authentication.
-   * Ignored afterwards.
+   * The initial user, which is created only if the cluster has never had a user. It lets someone connect when every listener requires
+   * authentication.
    */
   readonly firstUser?: { readonly name: string; readonly password: string }
   /** The absolute path of a directory of `chronik chaos` reports, which `/api/v1/chaos` serves. None by default. */
@@ -67,7 +67,7 @@ export interface ChronikOptions {
   readonly onReadiness?: (readiness: () => Readiness) => void
   /** The environment to run in. Defaults to the real one. */
   readonly env?: Env
-  /** Storage limits that have no config. Tests make them small enough to reach each one. */
+  /** Internal storage limits that have no broker config. Tests lower them in order to reach them. */
   readonly storage?: Partial<Omit<StoreOptions, 'directory'>>
   /** Tiered storage limits that have no config. */
   readonly tiering?: TieringOverrides
@@ -167,7 +167,7 @@ function sharedAddress({
   return undefined
 }
 
-/** As DescribeConfigs shows them: the configs that were given, and those that follow from the other options. */
+/** The static configs as DescribeConfigs reports them: `given`, plus the configs derived from the node's options. */
 export function staticConfigTexts(
   given: ConfigTexts,
   node: {

@@ -31,7 +31,7 @@ export function openStorage(
   const nodes = file?.list.members.length ?? options.cluster?.peers?.length ?? 1
   return openStore(env, {
     levels,
-    // Shards share the file system, and none sees what the others have accepted but not yet written.
+    // Reserve free space for every shard, because shards share the file system and cannot see each other's pending writes.
     freeBytesMin: STORE_DEFAULTS.freeBytesMin * (options.shard?.count ?? 1),
     ...options.storage,
     directory: dataDir,
@@ -43,16 +43,16 @@ export function openStorage(
   })
 }
 
-/** A folder is called `<topic>-<partition>.<incarnation>`. */
+/** The disk space priority of the log in `folder`, which is named `<topic>-<partition>.<incarnation>`. */
 function priorityOf(folder: string): LogPriority {
   const directory = folder.slice(0, folder.lastIndexOf('.'))
   if (directory === METADATA_LOG_DIRECTORY) return 'metadata'
-  // Coordinators may use the disk's reserve: an open transaction that can't end would keep a full disk full.
+  // Internal topics may use the reserved disk space. Otherwise an open transaction could never end, and would keep the disk full.
   const topic = directory.slice(0, directory.lastIndexOf('-'))
   return internalTopicSpec(topic) === undefined ? 'records' : 'offsets'
 }
 
-/** Checks the directory's owner before anything is written. Using another node's data would make two nodes vote as one. */
+/** Throws if the directory belongs to another node, because using its data would let two nodes vote under one identity. */
 export function checkNodeId(store: Store, nodeId: NodeId, dataDir: string): void {
   const owner = ownerOf(store)
   if (owner !== undefined && owner !== nodeId) throw wrongOwnerError(dataDir, owner, nodeId)
@@ -63,7 +63,7 @@ function ownerOf(store: Store): NodeId | undefined {
   const metadata = store.get(METADATA_LOG_ID)
   if (metadata === undefined) return undefined
   const descriptor = decodeDescriptor(metadata.descriptor)
-  // In directories from before groups had descriptors, a standalone node's vote is always for itself.
+  // Old data directories have no descriptor. They belong to standalone nodes, which always vote for themselves.
   if (descriptor === undefined) return metadata.hardState.votedFor
   return descriptor.voters.find(({ directoryId }) => directoryId === store.directoryId)?.nodeId
 }

@@ -26,7 +26,7 @@ export interface NodeListener {
   readonly securityProtocol: SecurityProtocol
 }
 
-/** The advertised HTTP address. A wildcard host is replaced, because callers would otherwise reach their own machine. */
+/** The advertised HTTP address. A wildcard host is replaced by the node's advertised host, which other machines can reach. */
 function httpAddress(
   http: NetAddress | undefined,
   { cluster }: ChronikOptions,
@@ -86,7 +86,7 @@ export async function registerNode(
   await retryControllerCommand('to record its machine with', env, () => unlessRemoved(controller.changeMember(change)))
 }
 
-/** Includes a full controller disk, because space may be freed, possibly with this node's help. */
+/** The controller errors to retry. A full disk (KAFKA_STORAGE_ERROR) is included, because space may be freed later. */
 const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_CONTROLLER,
   ErrorCode.REQUEST_TIMED_OUT,

@@ -6,7 +6,7 @@ import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 /** The other nodes, as seen by a node that is shutting down. */
 export interface ShutdownPeers {
   readonly up: ReadonlySet<NodeId>
-  /** The nodes that are up, are staying for now, and have responsive disks with free space. */
+  /** The nodes that are up, are not about to stop, and have responsive disks with free space. */
   readonly staying: ReadonlySet<NodeId>
   /** The nodes that were also asked to stop, including those that have since stopped. */
   readonly told: ReadonlySet<NodeId>
@@ -24,9 +24,9 @@ export interface OtherReplicas {
 
 /**
  * Whether a log needs this node's replica:
- * - `spare`: the log accepts writes without this node, or would not even with all other replicas up.
- * - `needed`: the log accepts writes only with this node.
- * - `lost`: too many replicas are down, so this node does not help.
+ * - `spare`: the log stays writable without this node, or could never be writable without it.
+ * - `needed`: the log is writable only while this node runs.
+ * - `lost`: too many replicas are down for the log to be writable, even with this node.
  * - `unled`: enough replicas are up, but there is no leader.
  */
 export type ReplicaNeed = 'spare' | 'needed' | 'lost' | 'unled'
@@ -46,7 +46,7 @@ export function replicaNeedOf({ others, minInSync, inSync }: OtherReplicas, node
 
 const BY_URGENCY: readonly ReplicaNeed[] = ['lost', 'needed', 'unled', 'spare']
 
-/** During a change of voters each set needs its majority, so the node is needed if either set needs it and neither is lost. */
+/** Combines `replicaNeedOf` over the old and new voter sets of a membership change, since each set needs its own majority. */
 export function replicaNeedAcrossVoterSets(
   { nodeId, sets }: { readonly nodeId: NodeId; readonly sets: VoterSet['sets'] },
   { minInSync, inSync }: Omit<OtherReplicas, 'others'>,
@@ -63,17 +63,17 @@ export function replicaNeedAcrossVoterSets(
 
 /** How long other nodes must appear down before they count as down. */
 const GONE_MS = 2_000
-/** Elections take several seconds if many partitions hold them or the machines are busy. */
+/** How long to wait for a leaderless partition before stopping anyway. Elections can take seconds on a busy cluster. */
 const UNLED_MS = 10_000
 
-/** Returns how long these needs must last before the node may stop, or undefined if it is needed. */
+/** How long the replicas must stay in the states `needs` before the node may stop. Undefined if any replica is `needed`. */
 export function shutdownDelayMs(needs: ReadonlySet<ReplicaNeed>): number | undefined {
   if (needs.has('needed')) return undefined
   if (needs.has('unled')) return UNLED_MS
   return needs.has('lost') ? GONE_MS : 0
 }
 
-/** Like `shutdownDelayMs`, for a shutdown of the whole cluster. Returns undefined if this is not one. */
+/** The delay before stopping if every live node is shutting down too. Undefined if some live node is not. */
 export function clusterShutdownDelayMs({ up, told, members }: ShutdownPeers): number | undefined {
   if ([...up].some((node) => !told.has(node))) return undefined
   return members.every((node) => told.has(node)) ? 0 : GONE_MS

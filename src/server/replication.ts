@@ -1,4 +1,4 @@
-// Opens replication, either standalone or with a Raft listener as a cluster member. A founder first helps to form the cluster if necessary.
+// Starts Raft replication, either standalone or as a cluster member. A cluster's initial nodes first form the cluster if needed.
 
 import type { NodeId } from '../base/brand.ts'
 import type { FeatureLevelRange } from '../base/format-level.ts'
@@ -44,7 +44,7 @@ export interface NodeReplication {
   /** Resolves when the node learns that it was removed from its cluster. */
   readonly removed: Promise<void>
   readonly unlessRemoved: UnlessRemoved
-  /** From this call on, the node follows the members in the metadata, and admits joining nodes. */
+  /** Starts applying membership changes from the metadata, and admitting nodes that want to join. */
   readonly followMetadata: (metadata: MetadataView) => void
 }
 
@@ -68,7 +68,7 @@ export interface ReplicationOptions {
   readonly onWaiting: (reason: () => string) => void
 }
 
-/** Segments of the metadata log are deleted once a snapshot covers them. */
+/** The log config of the metadata log. Its segments are deleted once a snapshot covers them. */
 export const METADATA_LOG_CONFIG = {
   segmentBytes: 8 * 1024 * 1024,
   segmentMs: 7 * 24 * 3_600_000,
@@ -94,7 +94,7 @@ function openAlone(options: ReplicationOptions): NodeReplication {
   closing.add('replication', () => node.close())
   const descriptor = node.descriptorOf(METADATA_LOG_ID)
   const voters = descriptor?.voters ?? [{ nodeId, directoryId: store.directoryId }]
-  // Only a cluster member can recover from peers (law R5). A standalone node would wait forever and lose its membership.
+  // A `suspect` store may have lost acknowledged data, which only peers can restore (law R5), so refuse to start standalone.
   if (store.suspect) {
     throw new OptionsError(
       `${dataDir} belongs to a cluster node that must recover its data from the other nodes; start it with its --peers or --join`,
@@ -171,7 +171,8 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     flush: () => store.flush(),
   })
   const unlessRemoved = removalWatch(membership, () => new NodeRemovedError(nodeId))
-  // Law R6: the founders alone can't tell that their cluster exists, if they are all empty and nodes have joined since.
+  // Law R6: contact the `--join` addresses before forming a cluster. If all founders have lost their disks, only nodes that joined
+  // later know that the cluster exists.
   if (stored === undefined && file === undefined && cluster.join !== undefined) {
     await exchange.askSeeds((seed) =>
       options.onWaiting(() => `${hostPort(seed)} from --join accepts connections but is silent`),
@@ -183,7 +184,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   if (clusterId !== undefined) membership.bind(clusterId)
   guard.setFounders(voters)
   const recorded = file && memberOf(file.list, nodeId)
-  // Another cluster's directory may have been mounted in place of a founder's, so give the members time to report that.
+  // A changed address may mean that another cluster's directory was mounted here, so wait for members to report a conflict.
   if (stored !== undefined && recorded !== undefined && !isSameAddress(recorded, self)) {
     await guard.listen()
   }
@@ -260,11 +261,11 @@ const observing = ({ observer }: ReplicationOptions) => (observer === undefined 
 
 interface StoredCluster {
   readonly voters: readonly Voter[]
-  /** Undefined if the directory belonged to a standalone node, whose cluster id is only in its metadata. */
+  /** Undefined for a former standalone node, which stores its cluster id only in the metadata log. */
   readonly clusterId: string | undefined
 }
 
-/** Returns undefined if the directory has no replica of the metadata log. */
+/** Reads the cluster's founders and id from the data directory. Returns undefined if the directory has no metadata log. */
 function storedCluster(
   { store, nodeId, dataDir, file }: ReplicationOptions,
   node: MultiRaft,
@@ -272,7 +273,7 @@ function storedCluster(
 ): StoredCluster | undefined {
   if (store.get(METADATA_LOG_ID) === undefined) return undefined
   const descriptor = node.descriptorOf(METADATA_LOG_ID)
-  // The oldest standalone nodes have no descriptors.
+  // A directory from an early standalone version has no descriptor, so this node is its only voter.
   const voters = descriptor?.voters ?? [{ nodeId, directoryId: store.directoryId }]
   if (file === undefined && voters.length === 1 && founders.length > 1) {
     throw new OptionsError(
@@ -283,7 +284,7 @@ function storedCluster(
   return { voters, clusterId: descriptor?.clusterId ?? file?.list.clusterId }
 }
 
-/** The creation record of the metadata log is what makes this node a member (laws R6, R7). */
+/** Durably creates the local metadata log, which makes this node a member of the newly formed cluster (laws R6, R7). */
 async function adopt(store: Store, formed: FormedCluster): Promise<void> {
   store.create(METADATA_LOG_ID, {
     directory: METADATA_LOG_DIRECTORY,

@@ -1,4 +1,4 @@
-// Detects security configs that would have no effect on this node's listeners. Each fails startup, because the operator relies on it.
+// Detects security configs that would silently have no effect. They fail startup, because the operator would assume that they are enforced.
 
 import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
 import { parseListenerConfigName, ownListenerConfigText } from '../base/config/listener-configs.ts'
@@ -17,12 +17,12 @@ interface Listener {
   readonly securityProtocol?: SecurityProtocol
 }
 
-/** The HTTP port is configured like a listener of this name. */
+/** The listener name under which the HTTP port takes per-listener configs. */
 const HTTP = 'http'
 const CLIENT_AUTH = 'ssl.client.auth'
 const PATHS = [...TLS_FILE_CONFIGS, JWKS_ACCESS_CONFIGS.tokenFile, JWKS_ACCESS_CONFIGS.caFile]
 
-/** Whether the value of this security config, also in its per-listener forms, is the path of a file. */
+/** True if the config's value is a file path. Also matches the per-listener forms of the config name. */
 export const isSecurityPath = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
 /** Returns what is wrong and how to fix it, or undefined if the configs are valid. */
@@ -65,7 +65,7 @@ function perListenerProblem(listeners: readonly Listener[], name: string, text: 
   }
   const protocol = listener.securityProtocol ?? 'PLAINTEXT'
   if (isTls ? protocolUsesTls(protocol) : protocolUsesSasl(protocol)) return undefined
-  // These values enforce nothing, so they are harmless.
+  // An empty value or `ssl.client.auth=none` promises no security, so it is harmless on any listener.
   if (text === '' || (config === CLIENT_AUTH && text === 'none')) return undefined
   const wanted = isTls && protocol === 'PLAINTEXT' ? 'SSL' : 'SASL_SSL'
   return (
@@ -74,7 +74,7 @@ function perListenerProblem(listeners: readonly Listener[], name: string, text: 
   )
 }
 
-/** As in Kafka, the node-wide setting applies to SSL listeners, and not to SASL_SSL listeners. */
+/** Rejects a node-wide `ssl.client.auth=required` that has no effect. As in Kafka, it applies to SSL but not SASL_SSL listeners. */
 function clientAuthProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
   if (texts.get(CLIENT_AUTH)?.trim() !== 'required') return undefined
   if (listeners.some(({ securityProtocol }) => securityProtocol === 'SSL')) return undefined

@@ -1,4 +1,4 @@
-// What a node needs from its supervisor when it is one of several shards of a machine (decision 0051).
+// The interface between a node and its supervisor when the node is one of several shards on a machine (decision 0051).
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
@@ -10,15 +10,15 @@ export const StopStage = { NEEDED: 0, SPARE: 1, HANDED_OVER: 2, DONE: 3 } as con
 export type StopStage = (typeof StopStage)[keyof typeof StopStage]
 
 export interface MachineStop {
-  /** Resolves with the position in the stop order that all shards of the machine share. */
+  /** Proposes this shard's position in the cluster's shutdown order, and resolves with the position agreed for the machine. */
   agreeOnTurn(ownTurn: number): Promise<number>
-  /** Reports this shard's stage, and returns the machine's. */
+  /** Reports this shard's shutdown stage, and returns the stage of the machine's slowest shard. */
   agreeOnStage(own: StopStage): StopStage
 }
 
 export interface ShardContext extends MachineStop, ShardMetrics {
   readonly count: number
-  /** Called as a start begins, and again if the node's identity changes. `nodeIdType` is undefined while it joins. */
+  /** Called when startup begins, and again if the node's identity changes. `nodeId` is undefined while the node is joining. */
   onOpening(node: { readonly nodeId: number | undefined; readonly metrics: Metrics }): void
   readinessOfOthers(when?: ReadinessCriteria): Readiness
 }

@@ -1,4 +1,4 @@
-// Tests which HTTP callers need no authentication because a Kafka listener would accept them without it.
+// Tests that HTTP callers may skip authentication only if they could also reach a Kafka listener that requires none.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -12,7 +12,7 @@ export function isUnauthenticatedListener({ name, securityProtocol }: ListenerOp
   return !protocolUsesTls(securityProtocol ?? 'PLAINTEXT') || auth !== 'required'
 }
 
-/** Returns a predicate for whether a client from `host` can reach such a listener. */
+/** Returns a predicate that tells whether a client at `host` can reach a listener that requires no authentication. */
 export function allowsUnauthenticatedFrom(
   listeners: readonly ListenerOptions[],
   config: ConfigTexts,

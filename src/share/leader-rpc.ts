@@ -96,7 +96,10 @@ export class ShareLeaderRpc {
     return figures
   }
 
-  /** Asks the leaders to write these share partitions' pending dead letters. Fire-and-forget, because the share coordinator repeats it. */
+  /**
+   * Asks the leaders to write these share partitions' pending dead letters. Failures are ignored, because the share coordinator
+   * repeats the request periodically.
+   */
   resumeDeadLetters(ids: readonly SharePartitionId[]): void {
     for (const [leader, led] of Map.groupBy(ids, (id) => this.#cluster.leaderOf(id))) {
       for (let i = 0; i < led.length; i += RESUMES_PER_CALL_MAX) {

@@ -41,8 +41,8 @@ export interface ShareSource {
   readonly leaderEpoch: number | undefined
   readonly logStartOffset: number
   /**
-   * The start offset of each era of leader epochs, ascending. An accepted data loss starts an era, which reuses offsets for new
-   * records.
+   * The start offset of each era, ascending. An era is a range of leader epochs; a new one begins when an operator accepts a data
+   * loss, after which the lost offsets are reused for new records.
    */
   readonly eraStarts: readonly { readonly era: number; readonly startOffset: number }[]
   /** True while a restore is filling the log. Nothing may be delivered meanwhile. */
@@ -57,7 +57,7 @@ export interface ShareSource {
   offsetAt(timestampMs: number): Promise<{ readonly error: ErrorCode; readonly offset: number }>
   /** Resolves with NONE once a majority has confirmed this leadership, so that `endOffset` is not stale (law R9). */
   confirmLeadership(): Promise<ErrorCode>
-  /** Calls `onProgress` from within the log's step whenever an offset or the leadership changes. Returns a function that unsubscribes. */
+  /** Calls `onProgress` synchronously from the log whenever an offset or the leadership changes. Returns a function that unsubscribes. */
   watch(onProgress: () => void): () => void
   countFetched(bytes: number): void
   /** Appends a batch as a producer with `acks=all` would, and resolves when it is committed. */
@@ -77,7 +77,7 @@ export interface ShareCluster {
   readonly nodeId: NodeId
   /** Undefined if there are no other nodes. */
   readonly calls: RpcTransport | undefined
-  /** The other live nodes. Empty below feature level `Level.SHARE_PAUSES`. */
+  /** The other live nodes, which can be asked to pause a member. Empty below feature level `Level.SHARE_PAUSES`. */
   pausablePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs
   groupConfigs(groupId: string): GroupConfigs

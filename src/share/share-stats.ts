@@ -37,7 +37,7 @@ export function shareLag(
   { logStartOffset, endOffset, skipped }: Pick<ShareLeaderStats, 'logStartOffset' | 'endOffset' | 'skipped'>,
 ): number {
   if (startOffset < 0 || endOffset < 0) return -1
-  // Take the maximum, not the sum, because completed offsets may include deleted offsets and markers.
+  // Use the largest of the three counts, not their sum, because they overlap: completed offsets may include deleted offsets and markers.
   const doneCount = Math.max(deliveryCompleteCount, logStartOffset - startOffset, skipped)
   return Math.max(0, endOffset - startOffset - doneCount)
 }

@@ -19,7 +19,10 @@ function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
 
 export class ByteWriter {
   #buffer: Buffer
-  /** A view of the buffer. It is several times faster than Buffer's methods, which matters for a checkpoint's million numbers. */
+  /**
+   * A DataView of the buffer for writing numbers. It is several times faster than Buffer's methods, which matters because a
+   * checkpoint can hold a million numbers.
+   */
   #numbers: DataView
   #length = 0
 

@@ -77,7 +77,7 @@ async function write(store: Store): Promise<void> {
   await store.flush()
 }
 
-/** Writes a log that an install has replaced with one that starts at a later offset. */
+/** Writes a log and then replaces it, by a snapshot install, with one that starts at a later offset. */
 async function writeInstalled(store: Store): Promise<void> {
   const log = store.create(asLogId('installed'), { directory: 'installed-0', config: CONFIG })
   log.startEpoch(asLeaderEpoch(1))

@@ -114,7 +114,7 @@ test('a snapshot is accepted only if it is intact', () => {
   const at = { epoch: asLeaderEpoch(3), offset: asOffset(8) }
   const bytes = encodeSnapshot(at, Buffer.from('body'))
   assert.equal(Buffer.from(decodeSnapshot(bytes, at) ?? []).toString(), 'body')
-  // Magic, version, epoch, offset, length, checksum, body.
+  // Corrupt one byte of each field in turn: magic, version, epoch, offset, length, checksum and body.
   for (const byte of [0, 5, 11, 19, 23, 27, 28]) {
     assert.equal(decodeSnapshot(changed(bytes, byte, 9), at), undefined, `byte ${byte}`)
   }

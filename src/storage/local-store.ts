@@ -51,7 +51,10 @@ import { TailCache } from './cache/tail-cache.ts'
 import { stricterTombstone } from './journal/tombstone.ts'
 import { WritebackScheduler } from './cache/writebacks.ts'
 
-/** The time limit for writing tails back at shutdown, because each costs an fsync and some disks are slow. The rest stay in the journal. */
+/**
+ * The time limit for writing tails back at shutdown, because each writeback costs an fsync. Tails that miss the limit stay in the
+ * journal.
+ */
 const CLOSE_WRITEBACK_MS_MAX = 400
 
 export class LocalStore implements Store {
@@ -86,7 +89,7 @@ export class LocalStore implements Store {
   readonly #rewrites: CompactionRewrites
   readonly #host: LogOwner
   readonly #logs = new Map<LogId, Log>()
-  /** The accepted tombstones. Those in `#state` lag behind until they are journaled. */
+  /** The current replica tombstones, including changes that are not journaled yet and so are missing from `#state`. */
   readonly #tombstones: Map<LogId, StoredHardState>
   /** Dropped logs whose drop is not durable yet. */
   readonly #dropping = new Set<Log>()
@@ -195,8 +198,8 @@ export class LocalStore implements Store {
   }
 
   /**
-   * Makes this empty directory the replacement of a lost one. The suspect marker is written first, so the new id never exists without
-   * it.
+   * Makes this empty directory the replacement of a lost one. The marker for possible data loss is written before the new id, so a
+   * crash can't leave the new id without the marker.
    */
   async takePlace(presentId: string, known: readonly string[]): Promise<void> {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
@@ -250,7 +253,7 @@ export class LocalStore implements Store {
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
     const directory = `${options.directory}.${incarnation}`
-    // Admit it like replicated data, because the controller has already assigned the replica.
+    // Use the follower's disk space limit, which is more lenient, because the controller has already assigned this replica.
     this.#space.admit(0, this.#options.priorityOf(directory), 'replicated')
     this.#state.nextIncarnation++
     const log = this.#newLog(new LogState({ incarnation, id, directory, config: options.config, descriptor }), false)
@@ -281,7 +284,7 @@ export class LocalStore implements Store {
 
   removeTombstone(id: LogId): void {
     this.#checkOpen()
-    // If there is no accepted tombstone, a journaled one belongs to a creation that is still queued, and must stay.
+    // A tombstone that is only in `#state` belongs to a log whose creation is still queued. It must stay until that creation is journaled.
     if (!this.#tombstones.delete(id)) return
     this.#state.tombstones.delete(id)
     for (const log of this.#dropping) if (log.id === id) log.queue.cancelTombstone()

@@ -401,7 +401,6 @@ test('a store opened on a full disk admits bytes once space is free, even withou
   const bytes = 1 << 20
   assert.ok(!store.admits(bytes, 'records'))
   files.capacityBytes = Number.MAX_SAFE_INTEGER
-  // The leader keeps retrying.
   for (let i = 0; i < 3 && !store.admits(bytes, 'records'); i++) {
     await world.simulation.run({ untilMs: world.simulation.nowMs + STORE_DEFAULTS.probeMs })
   }

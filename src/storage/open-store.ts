@@ -55,7 +55,10 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
   }
 }
 
-/** Runs recovery. If the journal is damaged and `onJournalDamage` allows it, restarts with an empty, suspect directory (law R5). */
+/**
+ * Runs recovery. If the journal is damaged and `onJournalDamage` allows it, starts over with an empty directory that is marked as
+ * having possibly lost data (law R5).
+ */
 async function recoverOrReset(env: StoreEnv, options: StoreOptions, level: number): Promise<RecoveryResult> {
   const { directory, onJournalDamage } = options
   await isSuspect(env, directory)

@@ -18,8 +18,8 @@ export interface StoreOptions {
   /** The size limit of all journal files together. It is exceeded temporarily if the journal could not make progress otherwise. */
   readonly journalBytesMax: number
   /**
-   * A log with at least this many new bytes in one commit cycle writes them directly to its segment. That costs an extra fsync, of a
-   * growing file, which takes about as long as writing this many bytes.
+   * A log with at least this many new bytes in one group commit bypasses the journal and writes them directly to its segment. Below
+   * this size, the segment's extra fsync would take longer than writing the bytes twice.
    */
   readonly directBytesMin: number
   /** A commit group takes no further appends once it holds this many bytes. */
@@ -28,7 +28,10 @@ export interface StoreOptions {
   readonly copyForwardBytesMax: number
   /** A tail is written back to its segment at this size, or up to a quarter below it. */
   readonly writebackBytes: number
-  /** The memory limit for all tails. Writeback starts at three quarters of it. See `Space.backpressureBytes` for when appends wait. */
+  /**
+   * The memory limit for batches that are not in a segment yet. Writeback starts at three quarters of it. See
+   * `DiskSpaceManager.backpressureBytes` for when appends wait.
+   */
   readonly dirtyBytesMax: number
   /** Appends are rejected once this many accepted bytes are waiting to be written to the journal or a segment. */
   readonly queuedBytesMax: number
@@ -48,8 +51,8 @@ export interface StoreOptions {
   /** The interval for measuring free space and for retrying a full disk. */
   readonly probeMs: number
   /**
-   * Called when the journal is damaged. Returns the reason for refusing to start, or undefined if all replicas may restart empty, as
-   * suspects. Without this option, the store refuses to start.
+   * Called when the journal is damaged. Returns a reason for refusing to start, or undefined to restart with empty replicas that are
+   * marked as having possibly lost data. Without this option, the store refuses to start.
    */
   readonly onJournalDamage?: ((damage: JournalDamage) => string | undefined) | undefined
   /** If absent, no metrics are recorded. */

@@ -18,13 +18,16 @@ export interface Store {
   /** The directories, on this node and others, that replaced lost ones. */
   readonly replacedDirectories: Pick<ReplacedDirectories, 'all' | 'current' | 'accept'>
   /**
-   * Makes this empty directory the suspect replacement of a lost one (law R5). `known` lists other replacements that it must record.
-   * Durable when it resolves, and effective from the next startup.
+   * Makes this empty directory the replacement of a lost one, marked as having possibly lost data (law R5). `known` lists other
+   * replacement directories to record. Durable when it resolves, and effective from the next startup.
    */
   takePlace(presentId: string, known: readonly string[]): Promise<void>
   /** The directory's feature level. No format of a higher level is written to it. */
   readonly level: number
-  /** Durable when it resolves, after which builds without this level reject the directory. A lower or equal level changes nothing. */
+  /**
+   * Raises the directory's feature level, after which builds that lack this level refuse to open it. Durable when it resolves. A
+   * lower or equal level changes nothing.
+   */
   raiseLevel(level: number): Promise<void>
   readonly levelAge: Pick<FeatureLevelAge, 'ms' | 'persistIfDue'>
   /** This run's journal generation, which increases with every startup. */
@@ -34,7 +37,7 @@ export interface Store {
    * and acknowledged writes (law R5). Persists across restarts until `trust` is called.
    */
   readonly suspect: boolean
-  /** Clears `suspect`. Call it once every Raft group that had a replica here durably has one again. */
+  /** Clears the `suspect` flag. Call it once every replica that this directory held before the reset has been durably recreated. */
   trust(): Promise<void>
   logs(): Iterable<StoredLog>
   get(id: LogId): StoredLog | undefined
@@ -70,7 +73,7 @@ export type LogPriority = 'records' | 'offsets' | 'metadata'
 export interface AppendOptions {
   /** The CRCs in the batches have just been verified, so the store need not read the bytes again for its own checksum. */
   readonly checked?: boolean
-  /** True if the batches come from the leader. As the disk fills, they are accepted for longer than new ones. */
+  /** True if the batches come from the leader. Replicated batches may use part of the disk reserve, unlike newly produced ones. */
   readonly replicated?: boolean
 }
 
@@ -86,7 +89,7 @@ export interface CreateOptions {
    * immutable, and at most `DESCRIPTOR_BYTES_MAX` bytes. Defaults to empty.
    */
   readonly descriptor?: Uint8Array | undefined
-  /** The controller's record of an earlier removal, in case the stored tombstone was lost. The stricter values of the two apply. */
+  /** The replica's tombstone as recorded by the controller, in case the local one was lost. If both exist, the stricter values apply. */
   readonly tombstone?: StoredHardState | undefined
 }
 
@@ -113,18 +116,24 @@ export interface StoredHardState {
   readonly votedFor: NodeId | undefined
   /** True if the replica may have lost log entries, its term or its vote. It counts towards no quorum until it has recovered (law R5). */
   readonly suspect: boolean
-  /** The replica neither votes for nor campaigns with a log that ends below this position (law R7). Not stored below `Level.MEMBERSHIP`. */
+  /**
+   * The minimum log end position for elections: this replica neither campaigns with a shorter log nor votes for one (law R7). Not
+   * stored below `Level.MEMBERSHIP`.
+   */
   readonly floor?: Position
 }
 
-/** The initial state of an installed log. It has no data below `begin`, only the epochs. */
+/** The state of a log after a snapshot install. The log has leader epochs but no data below `begin`. */
 export interface StoredInstall {
   readonly logStart: Offset
   /** The new local start offset and log end offset. Defaults to `logStart`; a higher value requires `Level.TIERS`. */
   readonly begin?: Offset
   /** The whole epoch table from the log start on, ascending. No epoch starts above `begin`, and the last is the log end's epoch. */
   readonly epochs: readonly EpochStart[]
-  /** The leader's value (law R10), because this replica will never receive the tombstones that the leader has removed. */
+  /**
+   * The leader's `tombstonesRemovedBelow` (law R10). This replica inherits it, because it will never receive the tombstones that the
+   * leader has compacted away.
+   */
   readonly tombstonesRemovedBelow?: Offset
 }
 
@@ -141,7 +150,7 @@ export interface StoredLog {
   readonly localStart: LocalLogStartOffset
   /** The accepted log end, whether durable or not: the last epoch and the next offset. */
   readonly end: Position
-  /** Everything at or below it is durable: bytes, epoch starts and truncations. */
+  /** The durable log end. All bytes, epoch starts and truncations up to this position are fsynced. */
   readonly durable: Position
   readonly epochs: EpochTable
   readonly hardState: StoredHardState
@@ -150,8 +159,8 @@ export interface StoredLog {
   configure(config: LogConfig): void
 
   /**
-   * Journals the term and vote, and updates `durableHardState` once durable (law R2). A floor is durable no later than a following
-   * install.
+   * Journals the term and vote, and updates `durableHardState` once they are durable (law R2). If the state has a `floor`, it becomes
+   * durable no later than a subsequent `install`.
    */
   saveHardState(state: StoredHardState): void
   readonly durableHardState: StoredHardState
@@ -166,7 +175,7 @@ export interface StoredLog {
   append(batches: Uint8Array, summary: readonly BatchSummary[], options?: AppendOptions): void
   /** Resolves when everything that this log accepted before the call is durable, including its creation or drop. */
   settled(): Promise<void>
-  /** Removes bytes above the position's offset and the starts of epochs above its epoch, nothing else (law R1). */
+  /** Removes the data above the position's offset and the epoch starts above its epoch (law R1). */
   truncate(to: Position): void
   /**
    * Atomically replaces the whole log with an empty one that has the log start, end and epochs of `to`. Snapshots of positions that
@@ -246,7 +255,10 @@ export interface StoredLog {
 
 /** The files of a log's aborted-transaction index, which can be rebuilt from the log. No call rejects because of a full or failing disk. */
 export interface TxnIndexStore {
-  /** Increases with every `discard`. Installs and repairs discard, because they may bring back records that compaction had removed here. */
+  /**
+   * Increases with every `discard`. A snapshot install or a repair discards the index, because it may restore records that compaction
+   * had removed.
+   */
   readonly generation: number
   /** Resolves to undefined if the checkpoint is missing or unreadable. */
   readCheckpoint(): Promise<Uint8Array | undefined>
@@ -339,7 +351,10 @@ export interface Snapshots {
    * disk.
    */
   save(at: Position, bytes: Uint8Array): Promise<boolean>
-  /** Like `save`, for another replica's snapshot at a position that this log does not contain yet. Precedes an install (law R10). */
+  /**
+   * Like `save`, for a snapshot received from another replica, whose position is not in this log yet. Call it before `install` (law
+   * R10).
+   */
   adopt(at: Position, bytes: Uint8Array): Promise<boolean>
   /** Declares that the log is committed up to this position, and will never be truncated below it. */
   settled(upTo: Position): void
@@ -357,7 +372,7 @@ export interface Snapshot {
 export interface SnapshotListing {
   /** The positions of snapshots within the log, from the local start offset on, ascending. Includes damaged ones. */
   readonly held: readonly Position[]
-  /** The positions of snapshots above the log end, which an install brought before the log caught up. */
+  /** The positions of snapshots above the log end, which were received from another replica before the log caught up. */
   readonly ahead: readonly Position[]
   /** Resolves to undefined if the snapshot is damaged or missing. */
   read(at: Position): Promise<Snapshot | undefined>
@@ -387,7 +402,7 @@ export interface DamagedLog {
   /** The name of the log's folder. */
   readonly directory: string
   readonly descriptor: Uint8Array
-  /** The latest configuration that can still be read; absent if none replaces the descriptor's. */
+  /** The latest voter set that could be read from the journal; absent if the initial voters in `descriptor` still apply. */
   readonly voters?: VoterSet
 }
 

@@ -1,13 +1,16 @@
-// Lets one step of `chronik tier check` outlast the request that began it. A partition may have any number of segments and the store any
-// latency, but a request must be answered within seconds. So the response to a step that is still running has no findings, and a cursor
-// with which the next request waits for the same step.
+// Lets one step of `chronik tier check` run longer than the request that started it. A step can take arbitrarily long, but a request
+// must be answered within seconds. So if the step is still running, the response has no findings, only a cursor that the next request
+// uses to keep waiting.
 
 import type { Env } from '../env/env.ts'
 import { raceTimeout } from '../env/retry.ts'
 
-/** Bounds the running steps that are remembered, since their callers may have gone away. */
+/** The most running steps that are remembered. The limit is needed because a caller may never come back for its result. */
 const JOBS_MAX = 16
-/** The `!` sorts before every partition id, so a node of an earlier version starts over and skips nothing. */
+/**
+ * Matches the cursor of a running step. `!` sorts before every partition id, so an older node that receives such a cursor restarts
+ * the check instead of skipping partitions.
+ */
 const CURSOR = /^!([0-9a-f]+):(.*)$/s
 
 export type JobOutcome<Page> = { readonly page: Page } | { readonly cursor: string }
@@ -21,7 +24,10 @@ export class CheckJobs<Page> {
     this.#env = env
   }
 
-  /** Waits for the step that `cursor` names. If this node is not running it, `step` is called with the position in the cursor. */
+  /**
+   * Waits up to `withinMs` for the running step that `cursor` names. If this node has no such step, calls `step` to start one at the
+   * cursor's position.
+   */
   async wait(
     cursor: string | undefined,
     withinMs: number,

@@ -1,5 +1,5 @@
-// Finds objects that a partition's manifest lists and the store does not have, or has with another size. The listing only selects
-// suspects, one request for a thousand objects; each suspect is confirmed by a read.
+// Finds objects that a partition's manifest lists but that are missing from the store or have the wrong size. A bucket listing finds
+// candidates cheaply, a thousand objects per request, and each candidate is then confirmed by a read.
 
 import type { LogId } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
@@ -44,7 +44,8 @@ export async function findDamagedObjects(
   if (state === undefined) return NO_DAMAGE
   const damage = await damageUnder(store, log, state)
   if (damage.objects.length === 0) return damage
-  // The leader may have replaced the manifest since, and deleted what expired.
+  // Check the findings against up-to-date metadata, because the leader may have replaced the manifest and deleted expired objects
+  // meanwhile.
   if (!(await metadata.catchUp())) {
     throw new ObjectStoreError('unavailable', 'objects in tiered storage cannot be checked without a controller')
   }
@@ -68,7 +69,7 @@ async function damageUnder(store: Store, log: LogId, state: TierState): Promise<
       if (page !== undefined) reading = { name: page.name, from: page.from, to: page.to }
       const part = page === undefined ? { pages: [] } : { pages: [page], segments: [] }
       for await (const segment of lists.of({ ...manifest, ...part }).from(manifest.start)) {
-        // Reversed, because the listing must be queried in name order.
+        // Reverse the order (`.extras` before `.log`), because `listing` must be queried in ascending name order.
         for (const object of expectedObjects(segment).toReversed()) {
           const bytes = await listing.bytesOf(object.name)
           const isRight = object.bytes === undefined ? (bytes ?? 0) > 0 : bytes === object.bytes

@@ -1,4 +1,4 @@
-// The guarded store trusts neither the response to an upload nor a caller's reason for a deletion.
+// Tests that uploads are verified by reading them back, and that deletions are checked against the metadata.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

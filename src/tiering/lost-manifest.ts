@@ -1,7 +1,7 @@
 // Recovers from a missing manifest. After an operator accepts the loss of the newest metadata, the remaining metadata may name a
-// manifest that was already replaced and deleted. Its segments would be unreachable although a newer manifest in the bucket lists
-// them, so the leader searches for that one. This is safe: the metadata accepts it only in place of the manifest that it names, and
-// without metadata loss that manifest always exists.
+// manifest that was already replaced and deleted. A newer manifest in the bucket still lists the segments, so the leader searches for
+// it. This is safe, because the newer manifest can only replace the missing one, and the committed manifest is never missing unless
+// metadata was lost.
 
 import { asOffset, type LogId } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'

@@ -39,7 +39,7 @@ export function decodeManifest(bytes: Uint8Array, name: string): Manifest {
     const topicId = fields.text('topicId')
     const partition = fields.whole('partition')
     const folder = partitionFolder({ topicId, partition })
-    // Reject another partition's manifest, because the objects it references would eventually be deleted.
+    // Reject a manifest of another partition, because this partition would eventually delete that partition's objects.
     if (!name.startsWith(folder)) throw new FieldError(`it is of ${folder}`)
     const end = fields.object('end')
     const manifest: Manifest = {
@@ -66,7 +66,7 @@ export function encodePage(folder: string, segments: readonly TieredSegment[]): 
   return encode(PAGE, { segments: segments.map((segment) => shown(folder, segment)) })
 }
 
-/** Throws as `decodeManifest` does. */
+/** Decodes a manifest page. Throws the same errors as `decodeManifest`. */
 export function decodePage(bytes: Uint8Array, name: string): readonly TieredSegment[] {
   const folder = name.slice(0, name.lastIndexOf('/') + 1)
   return decode(bytes, name, PAGE, (fields) => {
@@ -120,7 +120,7 @@ const readSegment = (folder: string, fields: JsonFields): TieredSegment => ({
   to: asOffset(fields.whole('to')),
   bytes: fields.whole('bytes', 1),
   maxTimestampMs: fields.whole('maxTimestampMs', -1),
-  // Earlier versions wrote any negative timestamp that a linked batch had.
+  // Clamp to -1, because earlier versions wrote whatever negative timestamp a batch from a cluster link had.
   firstTimestampMs: Math.max(-1, fields.integer('firstTimestampMs')),
   records: objectName(folder, fields.text('records')),
   extras: objectName(folder, fields.text('extras')),
@@ -143,7 +143,10 @@ const shown = (folder: string, segment: TieredSegment): TieredSegment => ({
   ...(segment.aborted === undefined ? {} : { aborted: segment.aborted }),
 })
 
-/** A manifest must not reference anything outside its folder, because what it lists as garbage is deleted. */
+/**
+ * Resolves a file name within the manifest's folder. Other names are rejected, so that a manifest can never cause deletions outside
+ * its folder.
+ */
 function objectName(folder: string, file: string): string {
   if (!isTierFileName(file)) throw new FieldError(`${JSON.stringify(file)} is not a file in ${folder}`)
   return `${folder}${file}`

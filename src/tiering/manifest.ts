@@ -25,8 +25,8 @@ export interface Manifest {
   /** Objects that are no longer referenced, and may not have been deleted yet. */
   readonly garbage: readonly string[]
   /**
-   * Manifests with records that were lost when an operator accepted data loss, and whose offsets may have been reused. Their objects
-   * are deleted only manually or with the topic.
+   * Old manifests that list records which the log lost when an operator accepted data loss. Those offsets may have been reused. The
+   * objects are deleted only manually or with the topic.
    */
   readonly setAside: readonly string[]
 }
@@ -40,13 +40,13 @@ export interface ManifestPage {
   readonly to: Offset
   readonly segments: number
   readonly bytes: number
-  /** An upper bound once older segments of the page have expired. */
+  /** The highest timestamp of the page's segments. Only an upper bound once some of them have expired. */
   readonly maxTimestampMs: number
 }
 
 export interface TieredSegment {
   readonly from: Offset
-  /** Exclusive. The object may contain batches beyond it that the cluster lost, and those are ignored. */
+  /** The exclusive end offset. After data loss the object may contain batches beyond it, which readers ignore. */
   readonly to: Offset
   /** The size of the whole records object. */
   readonly bytes: number
@@ -58,7 +58,10 @@ export interface TieredSegment {
   readonly records: string
   /** The name of the object with the segment's indexes and other named parts (`segment-extras.ts`). */
   readonly extras: string
-  /** Absent if no aborted transaction overlaps the segment. Otherwise `extras` lists them, and the records are unusable without it. */
+  /**
+   * Absent if no aborted transaction overlaps the segment. Otherwise the `extras` object lists those transactions, and is required to
+   * read the records correctly.
+   */
   readonly aborted?: {
     readonly transactions: number
     /** The size of the whole `extras` object. */

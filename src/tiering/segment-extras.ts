@@ -25,10 +25,13 @@ export interface SegmentExtras {
   readonly abortedIndex: Uint8Array
 }
 
-/** Readers fetch several MB at once, so a denser index would only be more to download. */
+/** The bytes between two index entries. Readers fetch several MB at once, so a denser index would not save any requests. */
 export const INDEX_INTERVAL_BYTES = 64 * 1024
 
-/** Pads the JSON line with spaces until the object has `bytesMin` bytes, to match the size that a manifest has recorded. */
+/**
+ * Encodes a segment's extras. Pads the JSON line with spaces up to a total of `bytesMin`, so that a repaired object has the size that
+ * its manifest records.
+ */
 export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
   const { offsetIndex, timeIndex, producers, abortedIndex } = extras
   const parts: { readonly name: string; readonly at?: Position; readonly content: Uint8Array }[] = [
@@ -50,7 +53,7 @@ export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
   return Buffer.concat([Buffer.from(head), ...parts.map(({ content }) => content)])
 }
 
-/** Throws ObjectStoreError as `readJsonObject` does. `name` identifies the object in error messages. */
+/** Decodes a segment's extras, or throws ObjectStoreError like `readJsonObject`. `name` identifies the object in error messages. */
 export function decodeExtras(bytes: Uint8Array, name: string): SegmentExtras {
   const headBytes = bytes.indexOf(LINE_END) + 1
   const head = new TextDecoder().decode(bytes.subarray(0, headBytes))

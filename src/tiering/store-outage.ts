@@ -36,7 +36,7 @@ export class StoreOutage {
     return this.isActive ? Math.max(0, this.#untilMs - this.#env.clock.monotonicMs()) : 0
   }
 
-  /** Records a failure. Requests that were in flight when the outage began count as one. */
+  /** Records a failure. Further failures during the backoff are ignored, because they come from requests that were already in flight. */
   failed(): void {
     if (this.waitMs > 0) return
     this.#failures++

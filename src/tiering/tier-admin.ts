@@ -94,7 +94,10 @@ export class TierAdmin {
     return { ...(await cleaner.checkOrphans(remove, after, inspect)), damaged }
   }
 
-  /** If the store denies access to a partition's objects, it counts as damaged and the others are still checked. */
+  /**
+   * Returns the partition's damaged objects. If the store denies access, reports that as damage instead of throwing, so that the
+   * other partitions are still checked.
+   */
   async #damageOf(log: LogId): Promise<readonly DamagedObject[]> {
     const { store, metadata } = this.#options
     try {
@@ -108,7 +111,7 @@ export class TierAdmin {
     }
   }
 
-  /** Fails with ObjectStoreError. */
+  /** Takes the bucket lease for this cluster. Fails with ObjectStoreError. */
   claim(): Promise<FenceStatus> {
     return this.#retrying(RESPONSE_MS, () => this.#options.fence.claim())
   }

@@ -18,8 +18,8 @@ export interface TieredLogView {
 }
 
 /**
- * Returns the position just after all records below `offset`. It ignores an epoch that starts exactly there, which may not be
- * committed.
+ * Returns the position just after the records below `offset`. An epoch that starts exactly at `offset` is ignored, because it may not
+ * be committed.
  */
 export function positionAt(epochs: EpochTable, offset: Offset): Position {
   const { entries } = epochs
@@ -97,8 +97,8 @@ export async function withoutExpiredSegments(list: TierList, log: TieredLogView,
 }
 
 /**
- * Truncates a manifest whose end the log has lost, to the last segment end that the log contains. The manifest must already follow
- * the log start offset. `name` is the old manifest, which is set aside with the lost records.
+ * Truncates a manifest after data loss, to the last segment that the log still contains. Expired segments must already have been
+ * dropped. `name` is the old manifest, which is kept in `setAside` so that an operator can recover the lost records.
  */
 export async function withoutLostSegments(list: TierList, name: string, log: TieredLogView): Promise<Manifest> {
   const { manifest } = list
@@ -108,7 +108,7 @@ export async function withoutLostSegments(list: TierList, name: string, log: Tie
   const pages = manifest.pages.slice(0, manifest.pages.findLastIndex(({ to }) => isHeld(to)) + 1)
   const segments: TieredSegment[] = []
   for await (const segment of list.from(pages.at(-1)?.to ?? manifest.start)) {
-    // Records deleted locally exist only in the bucket, so keep that part of a partly lost segment.
+    // Of a partly lost segment, keep the records below the local start, because the bucket has their only copy.
     const to = isHeld(segment.to) ? segment.to : log.localStart
     if (to <= segment.from || to <= log.start) break
     segments.push(to === segment.to ? segment : { ...segment, to })

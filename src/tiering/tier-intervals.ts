@@ -1,5 +1,5 @@
-// The intervals and sizes of tiered storage that have no config. The intervals are long because old data can wait. The simulation
-// shrinks both, so that everything happens within seconds.
+// The intervals and sizes of tiered storage that are not configurable. The intervals are long, because tiering is not urgent. The
+// simulation overrides these values so that everything happens within seconds.
 
 import type { TierLimits } from './tier-limits.ts'
 
@@ -12,7 +12,7 @@ export interface TierIntervals {
   readonly outageMs: number
   /** The delay before unreferenced objects are deleted, since they may still be read. Like Kafka's `file.delete.delay.ms`. */
   readonly deletionMs: number
-  /** When the log start offset moves within a segment, how long to wait for another reason to write a manifest. */
+  /** The longest delay before a manifest is rewritten only because the log start offset has moved within a segment. */
   readonly startMs: number
   /** How often to clean up after deleted topics. */
   readonly cleanMs: number

@@ -10,7 +10,7 @@ export interface TierList {
   readonly manifest: Manifest
   /** Returns the segment that contains the offset, or undefined if it is not tiered. */
   holding(offset: Offset): Promise<TieredSegment | undefined>
-  /** The first segment with a timestamp at or after this one. */
+  /** Returns the first segment whose highest timestamp is at least `timestampMs`. */
   reaching(timestampMs: number): Promise<TieredSegment | undefined>
   /** Yields the segments from the one that contains `offset`, or else the first above it, to the last. */
   from(offset: Offset): AsyncIterable<TieredSegment>

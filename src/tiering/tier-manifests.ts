@@ -17,7 +17,10 @@ import type { TierList, TierLists } from './tier-list.ts'
 import type { TierIntervals } from './tier-intervals.ts'
 import type { TierRegister } from './tier-register.ts'
 
-/** How many deletion delays to wait before replacing a missing manifest. Deletions run late after a store outage. */
+/**
+ * A missing manifest is replaced only after this many deletion delays, so that pending deletions have finished, even after a store
+ * outage.
+ */
 const DELETIONS_WAITED = 3
 
 /** Thrown when the outcome of a manifest change is unknown. The change must be retried. */
@@ -33,7 +36,7 @@ export class Overtaken extends Error {
 export interface CommittedManifest {
   readonly name: string
   readonly list: TierList
-  /** True if the manifest is missing from the bucket but no longer needed. `list` is then its replacement. */
+  /** True if the manifest is missing from the bucket but all its records have expired. `list` is then an empty replacement. */
   readonly isGone: boolean
 }
 
@@ -114,7 +117,7 @@ export class TierManifests {
     return this.#pending !== undefined
   }
 
-  /** How many segments may become garbage with the next manifest. */
+  /** How many expired segments the next manifest may drop without exceeding the limit on objects that await deletion. */
   get droppable(): number {
     let there = 0
     for (const state of this.#garbage.values()) if (state === 'there') there++
@@ -122,8 +125,8 @@ export class TierManifests {
   }
 
   /**
-   * Loads the committed manifest. Returns undefined if the partition has no tiered data. If the manifest is missing, `bare` returns a
-   * replacement, or undefined if readers still need it and an operator must restore it.
+   * Loads the committed manifest. Returns undefined if the partition has no tiered data. If the manifest is missing from the bucket,
+   * `bare` may supply a replacement; otherwise the error is thrown.
    */
   async load(bare: (state: TierState) => Manifest | undefined): Promise<CommittedManifest | undefined> {
     const { register, log, lists, check } = this.#options
@@ -146,8 +149,8 @@ export class TierManifests {
   }
 
   /**
-   * Replaces a missing committed manifest with the newest complete one in the bucket. It waits first, because unneeded objects may be
-   * about to be deleted. Returns undefined if there is none, or it is too early.
+   * Replaces a missing committed manifest with the newest complete one in the bucket. Does nothing at first, because a manifest that
+   * looks complete may reference objects that are about to be deleted. Returns undefined if it is too early or no manifest is found.
    */
   async replaceMissing(): Promise<Manifest | undefined> {
     const { env, register, log, lists, epoch, store, names, check, disposal, times, topic } = this.#options
@@ -221,7 +224,10 @@ export class TierManifests {
     this.#pending = { change, manifest, copied: of.copied, lists, lost: of.lost, isDoubtful: false }
   }
 
-  /** Commits the written manifest. Throws `Unsettled`, after which it must be called again, or `Overtaken`. */
+  /**
+   * Commits the manifest that `write` wrote. Throws `Unsettled` if the outcome is unknown (call this again), or `Overtaken` if
+   * another change won.
+   */
   async settle(): Promise<void> {
     const asked = this.#pending
     if (asked === undefined) return

@@ -4,8 +4,8 @@ import type { LogId } from '../base/brand.ts'
 import type { TierChange, TierState } from '../base/tier-state.ts'
 
 /**
- * `done`: the change is committed, and `parseGroupState` reflects it on this node. `refused`: this call changed nothing and never will.
- * `unknown`: it may have been committed, or may be later. Repeating the same change reveals whether it was.
+ * `done`: the change is committed, and `stateOf` reflects it on this node. `refused`: this call changed nothing and never will.
+ * `unknown`: the change may have been committed, or may be later. Repeat the same change to find out.
  */
 export type TierChangeOutcome = 'done' | 'refused' | 'unknown'
 

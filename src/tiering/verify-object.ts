@@ -1,5 +1,5 @@
-// Verifies that the store has an object by reading it, instead of trusting the upload's response. One ranged GET fetches its last
-// bytes, and asks for one byte more than there should be.
+// Verifies that the store has an object by reading it, instead of trusting the upload's response. One ranged GET fetches the object's
+// last bytes, and asks for one extra byte to detect an object that is too long.
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TieredSegment } from './manifest.ts'

@@ -34,7 +34,7 @@ export async function verifyRange(
   }
   let upTo = from
   try {
-    // The list may come from the cache, so the manifest and its pages are verified as well.
+    // Also verify that the manifest and its pages are in the store, because `lists` may have served them from its cache.
     const list = await lists.open(state.manifest)
     const pages = list.manifest.pages.filter((page) => page.to > from && page.from < to)
     await verify([{ name: state.manifest }, ...pages.map(({ name }) => ({ name }))])

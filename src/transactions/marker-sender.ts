@@ -58,15 +58,15 @@ export class MarkerSender {
     const offsets = [...round.remaining].filter(({ topic }) => topic === offsetsTopic)
     const output = [...round.remaining].filter(({ topic }) => topic !== offsetsTopic)
     const outputMarked = this.#awaitTopics(round).then(() => deliver(output))
-    // A commit marks the offsets last, so that a committed offset implies committed output, which backups rely on. An abort needs no
-    // order, and its group can't fetch stable offsets until the marker is written.
+    // On commit, write the `__consumer_offsets` marker last, so that a committed offset implies committed output, which backups rely
+    // on. On abort, write it at once, because the group can't fetch stable offsets until then.
     if (round.marker.committed) await outputMarked
     await Promise.all([outputMarked, deliver(offsets)])
   }
 
   /**
-   * Waits until the metadata has all of the transaction's topic ids, or has caught up. Partitions are located by name, and in stale
-   * metadata a name may still belong to a deleted topic, which would get the marker instead of its successor.
+   * Waits until this node's metadata has all of the transaction's topic ids, or has caught up. Partitions are looked up by topic
+   * name, so with stale metadata a marker could go to a deleted topic instead of the recreated one.
    */
   async #awaitTopics(round: MarkerRound): Promise<void> {
     const { cluster, retries } = this.#options
@@ -108,10 +108,11 @@ export class MarkerSender {
     const errorCode = await this.#send(leader.nodeId, item)
     const isObsolete =
       errorCode === ErrorCode.TRANSACTION_COORDINATOR_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
-    // A fencing error usually means that another coordinator has taken over, so this one must not proceed to the offsets.
+    // A fencing error usually means that another coordinator has taken over. In that case return the error, so that this node does
+    // not go on to mark the offsets.
     if (!isObsolete || !(await round.confirm())) return errorCode
-    // This node is still the coordinator, so the partition is ahead of `__transaction_state`, which only an accepted data loss
-    // explains. No retry would succeed. A transaction that stays open there is aborted as an orphan.
+    // This node is still the coordinator, so the fencing error means that `__transaction_state` lost data. Retrying can't succeed, so
+    // skip the partition. If the transaction stays open there, it is later aborted as an orphan.
     this.#warn('a partition refused a transaction marker as obsolete', round, target, errorCode)
     return ErrorCode.NONE
   }
@@ -121,7 +122,8 @@ export class MarkerSender {
     const { topicId, partition, transactionVersion, ...marker } = item
     const { cluster } = this.#options
     if (cluster.participant(topicId, partition)?.isReadOnly === true) {
-      // A read-only topic has no batches from producers, and a marker would shift its copied offsets. Check that it still is read-only.
+      // Skip the marker for a read-only topic, which has no producer batches and whose copied offsets a marker would shift. Refresh
+      // the metadata first, in case the topic has become writable.
       if (!(await cluster.caughtUp())) return ErrorCode.REQUEST_TIMED_OUT
       if (cluster.participant(topicId, partition)?.isReadOnly === true) return ErrorCode.NONE
     }

@@ -1,5 +1,6 @@
-// Finds and aborts orphaned transactions: those that are open in a partition although no coordinator holds them, so that no marker
-// would ever come and the last stable offset would never move. Restores and accepted losses leave such transactions behind.
+// Finds and aborts orphaned (hanging) transactions: those that are open in a partition but unknown to every coordinator. They would
+// never get a marker, and would block the last stable offset forever. Restores and accepted data losses can leave such transactions
+// behind.
 
 import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
 import type { Counter } from '../base/metrics/registry.ts'
@@ -35,7 +36,7 @@ const STEPS_PER_PARTITION = 0.05
 
 export class OrphanFinder {
   readonly #options: OrphanFinderOptions
-  /** When to ask about each transaction that the last scan saw. */
+  /** For each open transaction seen by the last scan, when to ask the coordinators about it. */
   #dueMs = new Map<string, number>()
   #hurryUntilMs = -Infinity
   /** True if `checkNow` was called since the last scan began. */
@@ -64,7 +65,10 @@ export class OrphanFinder {
     this.#timer?.cancel()
   }
 
-  /** Writes an abort marker directly. The caller must have proof that no coordinator holds the transaction. */
+  /**
+   * Writes an abort marker without involving a coordinator. The caller must have confirmed that no coordinator is tracking the
+   * transaction.
+   */
   async abort(participant: LocalParticipant, transaction: UnendedTransaction): Promise<ErrorCode> {
     const errorCode = await participant.transactions.abortOrphan(transaction)
     if (errorCode !== ErrorCode.NONE) return errorCode
@@ -128,9 +132,9 @@ export class OrphanFinder {
   }
 
   /**
-   * Aborts the suspects that no coordinator holds. Each was seen before the coordinators confirm their state, so that state includes
-   * its partition unless the transaction has ended since. In that case the partition rejects the abort, which names the first and
-   * last offset. A suspect without a verdict stays due.
+   * Asks the coordinators about these open transactions, and aborts those that no coordinator is tracking. A transaction that ended
+   * normally in the meantime is safe, because the partition rejects an abort whose offsets no longer match. Transactions without an
+   * answer are checked again in the next scan.
    */
   async #check(suspects: readonly Suspect[]): Promise<void> {
     const { env, inquiries } = this.#options
@@ -147,7 +151,7 @@ export class OrphanFinder {
       this.#dueMs.set(suspect.key, env.clock.monotonicMs() + this.#options.askAfterMs)
     }
     if (this.#closed) return
-    // Don't await, because a partition that can't commit would stall the scan. The next scan skips transactions that have their marker.
+    // Don't await the aborts, because a partition that can't commit would stall the scan.
     for (const { participant, transaction } of orphans) void this.abort(participant, transaction)
   }
 }

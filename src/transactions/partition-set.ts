@@ -23,7 +23,7 @@ export function packPartitions(partitions: PartitionsByTopic): PartitionSet {
     assert(indexes.length === 0 || isPackableTopic(topic), 'a transaction names an invalid topic')
     for (const index of indexes) byTopic.set(topic, (byTopic.get(topic) ?? new Set<number>()).add(index))
   }
-  // `join` gives a flat string, which keeps none of its parts alive.
+  // Build the string with `join`, because V8 then creates a flat string that holds no references to its parts.
   const parts = [...byTopic].flatMap(([topic, indexes]) => [` ${topic}`, ...indexes])
   return [...parts, ''].join(',') as PartitionSet
 }

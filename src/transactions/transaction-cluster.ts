@@ -9,7 +9,10 @@ export interface LocalParticipant {
   readonly topic: string
   readonly topicId: string
   readonly index: number
-  /** True while a restore or a cluster link fills the topic. The markers of its open transactions may then still be on their way. */
+  /**
+   * True while a restore or a cluster link is copying into the topic. The markers of its open transactions may not have been copied
+   * yet.
+   */
   readonly isReadOnly: boolean
   readonly isLeader: boolean
   readonly transactions: TransactionParticipant

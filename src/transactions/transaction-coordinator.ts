@@ -178,7 +178,8 @@ export class TransactionCoordinator implements TransactionJoinPort {
     const { cluster } = this.#options
     const located = cluster.locate(open.topic, open.partition)
     const participant = located && cluster.participant(located.topicId, open.partition)
-    // Looked up before the coordinators are asked, so that their verdict is about this transaction and not a later one.
+    // Look up the transaction before asking the coordinators, so that their answer can't be applied to a later transaction of this
+    // producer.
     const transaction = participant?.transactions
       .unendedTransactions()
       .find(({ producerId }) => producerId === open.producerId)
@@ -197,8 +198,8 @@ export class TransactionCoordinator implements TransactionJoinPort {
   }
 
   /**
-   * Makes every node look for orphaned transactions now. Used after an accepted data loss, before their producers' next commits adopt
-   * them.
+   * Makes every node look for orphaned transactions now. Call it after an accepted data loss, before a producer's next commit marker
+   * commits an orphan's records too.
    */
   checkOrphans(): void {
     const { cluster } = this.#options

@@ -37,7 +37,8 @@ export class TransactionInquiries {
    */
   async ask(transactions: readonly ProducerInPartition[], abort = false): Promise<number[]> {
     const { cluster } = this.#options
-    // A restored cluster may have open transactions and no `__transaction_state`.
+    // If `__transaction_state` is unknown, refresh the metadata to confirm that it does not exist. A restored cluster may have open
+    // transactions without that topic.
     const isKnown = cluster.statePartitionCount() !== undefined || (await cluster.caughtUp())
     const partitionsByNode = new Map<NodeId | undefined, number[]>()
     for (let statePartition = 0; statePartition < (cluster.statePartitionCount() ?? 0); statePartition++) {
@@ -76,7 +77,7 @@ export class TransactionInquiries {
   }
 }
 
-/** Combines the coordinators' verdicts, preferring that of the one that holds the transaction. */
+/** Combines the coordinators' answers about one transaction. The answer of the coordinator that is tracking the transaction wins. */
 function combined(verdicts: readonly number[]): number {
   return (
     verdicts.find((verdict) => !isOrphanVerdict(verdict)) ??

@@ -1,5 +1,5 @@
-// The client and server of a transaction join: a partition's leader asks the coordinator to add the partition to a transaction, or to
-// verify it.
+// The client and server of the RPC by which a partition's leader asks the transaction coordinator to add the partition to a
+// transaction, or to verify that it was added (KIP-890).
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated-log/partition-router.ts'
@@ -57,7 +57,7 @@ export class TransactionJoins implements TransactionJoinPort {
     return refused(FINAL_ERRORS.get(errorCode) ?? ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
 
-  /** Handles a batch of joins. All partitions that one producer adds share a single transition. */
+  /** Handles a batch of requests to add or verify partitions. All partitions that one producer adds share a single state transition. */
   #handleJoins(joins: readonly TransactionJoin[]): Promise<JoinRpcResult>[] {
     const added = new Map<TransactionJoin, Promise<JoinRpcResult>>()
     const byProducer = Map.groupBy(

@@ -30,15 +30,15 @@ export interface TransactionMetadata extends ProducerIdAndEpoch {
   readonly state: StoredTransactionState
   /** The producer id before the last rotation, or -1. */
   readonly previousProducerId: number
-  /** In a Prepare state whose epochs are exhausted, the producer id that takes over on completion; otherwise -1. */
+  /** The producer id to switch to when this prepared transaction completes, if the current id's epochs are exhausted; otherwise -1. */
   readonly nextProducerId: number
-  /** The epoch before the last bump, if its producer may continue with the new one. -1 if the bump fenced that producer. */
+  /** The epoch before the last bump, if the producer that had it may continue with the new epoch. -1 if that producer was fenced. */
   readonly lastProducerEpoch: number
   readonly timeoutMs: number
   readonly partitions: PartitionSet
   /**
-   * The ids of the topics in `partitions` at the time they were added. A recreated topic may have several, and an internal one needs
-   * none.
+   * The ids that the topics in `partitions` had when they were added. A recreated topic may have several ids here, and internal
+   * topics need none.
    */
   readonly topicIds: readonly string[]
   /** When the latest transaction began, or -1. */

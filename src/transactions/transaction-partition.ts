@@ -43,7 +43,7 @@ export interface TransactionPartitionOptions {
   readonly metrics: TransactionMetrics
   readonly bounds: BoundLog
   readonly seldomLog: SeldomLog
-  /** The total that this node's coordinator partitions count against `chronik.transactional.ids.max`. */
+  /** The weighted number of transactional ids on this node, which is limited by `chronik.transactional.ids.max`. */
   readonly totalWeight: () => number
   readonly nextProducerId: () => Promise<number | undefined>
 }
@@ -180,7 +180,8 @@ export class TransactionPartition {
     let isStale = false
     const result = await this.#queue.submit(id, (current, context) => {
       const transition = decideEnd(current, request, context)
-      // In version 1 all transactions of a producer have one epoch, so a delayed request would end the next one (KAFKA-17754).
+      // With transaction version 1, the epoch does not change between transactions, so a delayed EndTxn could end the next one
+      // (KAFKA-17754). Reject it if its connection is older than the one that added the partitions.
       isStale =
         request.clientVersion !== 2 &&
         transition.kind === 'respond' &&
@@ -199,7 +200,10 @@ export class TransactionPartition {
     return verdictOn(this.#table.unfinishedOf(open.producerId)?.metadata, open)
   }
 
-  /** An operator's abort. Returns like `inquire`, except that NONE means the abort is decided, and INVALID_TXN_STATE that a commit is. */
+  /**
+   * Aborts a transaction on an operator's request. Returns NONE once the abort is decided, INVALID_TXN_STATE if a commit is already
+   * decided, and otherwise the same errors as `inquire`.
+   */
   async abort(open: ProducerInPartition): Promise<ErrorCode> {
     const row = this.#table.unfinishedOf(open.producerId)
     if (row === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
@@ -209,7 +213,8 @@ export class TransactionPartition {
       if (current.state === 'PrepareCommit') return respondWith(ErrorCode.INVALID_TXN_STATE)
       if (current.state === 'PrepareAbort') return respondWith(ErrorCode.NONE)
       if (current.producerEpoch === open.producerEpoch) return decideForcedAbort(current, true, context)
-      // The request names a later epoch. Don't return a "not held" verdict, which would allow a direct abort marker.
+      // The request names a later producer epoch. Don't report the transaction as unknown, because the caller would then write an
+      // abort marker directly.
       return respondWith(ErrorCode.INVALID_TXN_STATE)
     })
     if (wrote === true) this.#options.metrics.forcedAborts.operator.add()
@@ -231,7 +236,8 @@ export class TransactionPartition {
 
   #serve(): void {
     const { configs } = this.#options
-    // Resend every marker, even to partitions that have it, because that fences the previous coordinator there.
+    // Resend the markers of all prepared transactions, even to partitions that already have them, because that fences the previous
+    // coordinator there.
     for (const row of this.#table.unfinished()) {
       if (isPrepared(row.metadata)) void this.#complete(row)
     }
@@ -271,7 +277,8 @@ export class TransactionPartition {
     await markers.send(round)
     if (!round.isCurrent()) return
     metrics.markerSeconds.observe((env.clock.monotonicMs() - startedMs) / 1000)
-    // Applying the Complete record ends the round. It jumps the queue, so that a waiting join shares its write.
+    // Write the Complete record, retrying until it is applied. It goes to the front of the queue, so that a waiting request to add
+    // partitions can share the write.
     for (let attempt = 0; round.isCurrent(); attempt++) {
       await this.#queue.submit(
         transactionalId,
@@ -330,8 +337,8 @@ export class TransactionPartition {
   }
 
   /**
-   * Returns a function for a transaction's age. The monotonic clock gives a lower bound, so a start time in the future can't keep it
-   * open.
+   * Returns a function that computes a transaction's age. The age is at least the time since this replica first saw the transaction,
+   * so one whose start time is in the future still times out.
    */
   #ageReader(): (row: TransactionRow) => number {
     const { clock } = this.#options.env

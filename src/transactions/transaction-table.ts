@@ -74,7 +74,8 @@ export class TransactionTable {
       this.#rows.delete(transactionalId)
       return undefined
     }
-    // Compare start times, because a replica that catches up on a compacted log may miss the records between two transactions.
+    // Detect a new transaction by its start time, because a replica that catches up on a compacted log may never see the previous
+    // transaction end.
     const continues =
       before !== undefined && isUnfinished(before.metadata) && before.metadata.startMs === metadata.startMs
     const seenAtMs = continues ? before.seenAtMs : this.#clock.monotonicMs()

@@ -53,7 +53,7 @@ interface Decided {
 /** The queue of one transactional id. It exists while the id has commands waiting or a write in flight. */
 interface Lane {
   waiting: Command[]
-  /** The offset of the last record appended for the id. The lane is blocked until the table has applied it. */
+  /** The offset of the last record appended for this id. No further command runs until the table has applied that record. */
   writtenOffset: number
   isScheduled: boolean
 }
@@ -128,7 +128,7 @@ export class TransitionQueue {
       const write = coordinatorPartition.append(records)
       const offset = write.baseOffset + records.length - 1
       void write.settled.then((error) => respond(decided, error, { coordinatorEpoch, offset }))
-      // If the append was rejected, the next sweep runs the lane again.
+      // If the append was rejected, the periodic sweep runs this id's remaining commands.
       if (!write.accepted) return
       lane.writtenOffset = offset
       void write.ended.then(() => this.#run(id, lane))
@@ -144,7 +144,7 @@ export class TransitionQueue {
     })
   }
 
-  /** Decides the lane's commands. Only those that wait for a transaction to complete stay in the lane. */
+  /** Decides the id's queued commands in order. Commands that must wait for a transaction to complete stay queued. */
   #decide(id: string, lane: Lane): { records: TransactionRecord[]; decided: Decided[] } {
     const nowMs = this.#options.clock.nowMs()
     const records: TransactionRecord[] = []

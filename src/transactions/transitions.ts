@@ -88,7 +88,8 @@ export function decideInit(
   if (current === undefined) return withFreshId()
   if (isPrepared(current)) return WAIT
   if (expected !== undefined && !isCurrent(current, expected)) {
-    // A retry, or a producer whose transaction timed out, gets the epoch that was raised for it.
+    // Accept the previous epoch if the request is a retry or the producer's transaction timed out, and return the already bumped
+    // epoch. Fence any other producer.
     return isPredecessor(current, expected)
       ? empty(current, current.previousProducerId)
       : respondWith(ErrorCode.PRODUCER_FENCED)
@@ -128,7 +129,7 @@ export function decideAdd(
   return write({
     ...current,
     state: 'Ongoing',
-    // The producer has used this epoch, so a request with the previous one comes from a zombie.
+    // The producer has now used the current epoch, so stop accepting the previous one, which only a zombie would send.
     lastProducerEpoch: -1,
     partitions,
     topicIds,
@@ -180,16 +181,19 @@ export function decideEnd(
     if (isCommitted(current) === committed) {
       return { kind: 'respond', errorCode: ErrorCode.NONE, producer: continuingProducer(current) }
     }
-    // The commit lost to the coordinator's abort. Clients can recover from being fenced, but not from an invalid state (KAFKA-20785).
+    // A commit that arrives after the coordinator's abort gets PRODUCER_FENCED, because clients can recover from that but not from
+    // INVALID_TXN_STATE (KAFKA-20785).
     const isOvertaken = committed && clientVersion === 2
     return respondWith(isOvertaken ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_TXN_STATE)
   }
-  // Only the continuing producer waits for the markers, which an offline partition may delay for a long time.
+  // The previous transaction is still completing. Make its producer wait, but reject any other at once, because an offline partition
+  // can delay the markers for a long time.
   if (isPrepared(current)) {
     return isCurrent(continuingProducer(current), request) ? WAIT : notCurrent(current, request)
   }
   if (!isCurrent(current, request)) return notCurrent(current, request)
-  // A version 2 producer can't know whether its batches joined a transaction, so it may abort one that never began.
+  // Ending a transaction that never began is an error, except for an abort in transaction version 2, where the producer can't know
+  // whether any partition was added.
   if (current.state !== 'Ongoing' && (committed || clientVersion !== 2)) {
     return respondWith(ErrorCode.INVALID_TXN_STATE)
   }
@@ -234,7 +238,8 @@ export function decideComplete(current: TransactionMetadata, nowMs: number): Tra
 export function holdsTransaction(current: TransactionMetadata, open: ProducerInPartition): boolean {
   if (current.producerId !== open.producerId) return false
   if (!hasPartition(current.partitions, open.topic, open.partition)) return false
-  // Batches of an earlier epoch are not part of the Ongoing transaction, whose commit would adopt them.
+  // Batches of an earlier producer epoch are orphans, not part of the Ongoing transaction, although its commit marker would commit
+  // them too.
   return isPrepared(current) || open.producerEpoch >= current.producerEpoch
 }
 
@@ -271,7 +276,8 @@ function isRepeatedEnd(current: TransactionMetadata, request: EndTransaction): b
   if (current.state === 'Empty' || current.state === 'Ongoing') return false
   if (request.clientVersion === 2) return isPredecessor(current, request)
   if (current.clientVersion !== 2) return isCurrent(current, request)
-  // Flink repeats a commit after a restart, possibly in version 1. An abort is excluded, because such a producer can't learn its new epoch.
+  // A version 1 request can repeat a version 2 commit, as Flink does after a restart. This is not accepted after an abort, because a
+  // version 1 producer can't learn its new epoch.
   return isCommitted(current) && isPredecessor(current, request)
 }
 
@@ -284,7 +290,7 @@ function isCurrent(current: ProducerIdAndEpoch, producer: ProducerIdAndEpoch): b
   return current.producerId === producerId && current.producerEpoch === producerEpoch
 }
 
-/** Whether the last bump, which may have rotated the producer id, was made for this producer. */
+/** Whether this is the producer id and epoch from just before the last epoch bump, and that producer was not fenced. */
 function isPredecessor(current: TransactionMetadata, producer: ProducerIdAndEpoch): boolean {
   const { lastProducerEpoch, producerEpoch, previousProducerId, producerId } = current
   if (lastProducerEpoch === -1 || lastProducerEpoch !== producer.producerEpoch) return false

@@ -66,7 +66,7 @@ export class ConsolePage {
     return (await lines.allInnerTexts()).map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
   }
 
-  /** Waits until the page shows the same value as the API, because either may lag briefly. */
+  /** Polls until the value on the page equals the API's value. Either may lag briefly behind the other. */
   async same(what: string, seen: () => Promise<unknown>, wanted: () => Promise<unknown>): Promise<void> {
     let last: unknown[] = []
     const describe = () => `${what}: the page has ${show(last[0])}, the API ${show(last[1])}`

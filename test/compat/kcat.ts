@@ -82,7 +82,7 @@ export class KcatClient implements Client {
     return { assigned, received }
   }
 
-  /** Only waits, because kcat auto-commits every 200 ms. */
+  /** Sleeps instead of committing, because kcat auto-commits every 200 ms. */
   async commit(): Promise<Record<string, number>> {
     await sleep(600)
     return {}

@@ -47,7 +47,7 @@ export class ObjectServer {
     await this.#program?.kill()
   }
 
-  /** A bucket is a directory. */
+  /** Creates a bucket by creating its directory on the server's disk. */
   createBucket(bucket: string): void {
     mkdirSync(path.join(this.#buckets, bucket))
   }

@@ -51,7 +51,7 @@ export class Prometheus {
     const { directory, port, job, targets, ruleFile } = this.#options
     mkdirSync(directory, { recursive: true })
     const config = path.join(directory, 'prometheus.yml')
-    // JSON is valid YAML.
+    // Write the config as JSON, which Prometheus accepts because JSON is valid YAML.
     writeFileSync(
       config,
       JSON.stringify({

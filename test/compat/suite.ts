@@ -128,7 +128,7 @@ export class SuiteContext {
   async createTopics(...topics: ITopicConfig[]): Promise<void> {
     await this.withAdmin(async (admin) => {
       await admin.createTopics({ topics, waitForLeaders: false })
-      // A broker may acknowledge a topic a moment before its own metadata shows it.
+      // Wait for the topics to appear in metadata, which may lag slightly behind the CreateTopics response.
       const names = topics.map(({ topic }) => topic)
       await waitFor(`metadata of ${names.join(', ')}`, 10_000, async () => {
         const listed = await admin.listTopics()

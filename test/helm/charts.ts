@@ -53,7 +53,7 @@ export class Charts {
     return { ...environment, PATH: `${first}${environment['PATH'] ?? ''}` }
   }
 
-  /** Like `helm`, but throws with Helm's error output on failure. */
+  /** Runs Helm and returns its output. Throws Helm's error output on failure. */
   async helmOk(args: readonly string[], version?: HelmVersion): Promise<string> {
     const { code, stdout, stderr } = await this.helm(args, version)
     if (code !== 0) throw new Error(`helm ${args.join(' ')}: ${stderr}`)

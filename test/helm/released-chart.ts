@@ -5,7 +5,7 @@ import path from 'node:path'
 import { extractCommit } from '../../harness/released/checkout.ts'
 import { FIRST_RELEASE, type Release, RELEASE_0_2 } from '../../harness/released/releases.ts'
 
-/** Extracts the chart under `directory` and returns its path. Version 0.1.0 had no chart, so it uses that of 0.2. */
+/** Extracts a release's Helm chart under `directory` and returns its path. For 0.1.0, which had no chart, it extracts the chart of 0.2. */
 export function releasedChart(directory: string, release: Release): string {
   const { version, commit } = release === FIRST_RELEASE ? RELEASE_0_2 : release
   const chart = path.join(directory, `chart-${version}`)

@@ -49,7 +49,7 @@ interface Pod {
 export interface KubeObject {
   readonly kind: string
   readonly metadata: Metadata
-  /** Absent for some kinds of object, despite the type. */
+  /** Some kinds of object have no `spec`, although this type declares it as required. */
   readonly spec: Readonly<Record<string, unknown>>
   readonly data?: Readonly<Record<string, string>>
 }

@@ -27,7 +27,7 @@ interface Port {
   readonly targetPort?: number | string
 }
 
-/** The container ports that a Service's or a NetworkPolicy's ports lead to. */
+/** Resolves the ports of a Service or NetworkPolicy to the pod's container port numbers. */
 const targetsOf = ({ pod }: RenderedChart, ports: unknown): unknown[] =>
   (ports as Port[]).map(
     ({ port, targetPort = port }) =>

@@ -1,5 +1,5 @@
-// Changing `nodes` of an installed release: the pod template and the founders must stay as they are. No pod runs here; the scenarios in
-// test/kubernetes scale a running cluster.
+// Tests that changing `nodes` in an installed release changes neither the pod template nor the cluster's founding members. No pod
+// runs here; the scenarios in test/kubernetes scale a running cluster.
 
 import assert from 'node:assert/strict'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'

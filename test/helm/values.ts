@@ -277,7 +277,7 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
       assert.equal(command, run)
       assert.ok(options.includes('--store=s3://elsewhere/prefix'))
       const names = container?.env.map(({ name }) => name) ?? []
-      // The nodes have no object store, and would reject S3 settings.
+      // The S3 settings must not reach the nodes, which have no object store configured and would reject them.
       assert.equal(rendered.startOf(0).config['chronik.s3.region'], undefined)
       assert.ok(names.includes('CHRONIK_S3_REGION') && names.includes('CHRONIK_COMMAND_CONFIG'))
     },
@@ -349,7 +349,7 @@ export const acceptedValueCases: readonly AcceptedValuesCase[] = [
 
 export const rejectedValueCases: readonly RejectedValuesCase[] = [
   { values: { replicas: 3 }, why: /replicas/ },
-  // A null value removes the default, which would leave the cluster unsecured.
+  // The chart must reject null, because Helm would drop the default value and leave the cluster unsecured.
   { values: { access: null }, why: /access/ },
   { values: { access: 'closed' }, why: /access.*secured/ },
   { values: { storage: { size: '20 GB' } }, why: /storage.size/ },

@@ -10,7 +10,10 @@ import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 const RELEASE = 'trixie'
 const NPM = 'npm@11'
 const PACKAGES = 'base-files,coreutils,dash,libstdc++6'
-/** Writes dpkg's status file, which is missing because the packages are only unpacked (ten times faster than installing). */
+/**
+ * A hook that writes dpkg's status file. The file is missing because the packages are only unpacked, which is ten times faster than
+ * installing them.
+ */
 const NOTE_PACKAGES =
   'for package in "$1"/var/cache/apt/archives/*.deb; do dpkg-deb --field "$package"; echo; done > "$1/var/lib/dpkg/status"'
 /** Debian's CA bundle. Behind a proxy, it includes the proxy's certificate. */

@@ -8,8 +8,8 @@ import { run, type FinishedProcess } from '../../src/chaos/processes/process.ts'
 import type { ImageRoot } from './root.ts'
 
 /**
- * The script that sets up a container and then execs its program. The shared bridge is in the network namespace of the test
- * environment's PID 1.
+ * The shell script that sets up a container and then execs its program. It attaches the container to the bridge in the network
+ * namespace of PID 1.
  */
 const PREPARE = `
 set -eu

@@ -53,7 +53,7 @@ async function buildImage(): Promise<string> {
     ...['--isolation', 'chroot', '--build-arg', `BASE=${base}`],
     ...['--file', path.join(checkout, dockerfile), '--tag', image, checkout],
   )
-  // Buildah leaves behind a full container for each build stage.
+  // Remove the working containers that Buildah leaves behind for each build stage.
   await buildah('rm', '--all')
   return image
 }

@@ -212,7 +212,7 @@ test('the services of compose.yaml form a cluster that is reachable from the hos
   const [first] = nodes.keys()
   const seen = await first?.execute('chronik', 'consume', 'events', '--max', '1')
   assert.match(seen?.stdout.toString() ?? '', /from the host/, seen?.stderr)
-  // All nodes are stopped at once, so none waits for another.
+  // Stop all nodes at once, in which case controlled shutdown must not make them wait for each other.
   const startedMs = Date.now()
   const codes = await Promise.all([...nodes.keys()].map((node) => node.signal('SIGTERM')))
   assert.deepEqual(codes, [0, 0, 0])

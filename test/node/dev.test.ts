@@ -122,7 +122,7 @@ test('a secured cluster accepts the user that its printed commands create', { ti
   const dev = await startDev('secured', 1, ['--secure'])
   assert.equal(await paste(dev), 'hello\n')
   await dev.process.stop()
-  // The cluster stays secured even if the flag is not repeated.
+  // Restart without the security flag. The cluster must remain secured.
   const again = await startDev('secured', 1)
   const env = userEnvironment({ CHRONIK_BOOTSTRAP: again.kafka })
   const stranger = promisify(execFile)(CHRONIK, ['topic', 'list', '--timeout', '5'], { env })

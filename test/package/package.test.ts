@@ -107,7 +107,7 @@ async function loadedByStart(): Promise<{ files: string[]; sources: string[] }> 
 
 const command = join(app, 'node_modules', '.bin', 'chronik')
 
-/** Puts a Node binary next to the package, as npm does with the platform's Node package, which has no install script. */
+/** Places a Node binary next to the package, where npm would install the platform-specific Node package. */
 function bringNode(context: TestContext): void {
   const place = join(app, 'node_modules', 'node-here')
   mkdirSync(join(place, 'bin'), { recursive: true })
@@ -190,7 +190,7 @@ describe('the package', () => {
   test('startup loads only the server, in few files', { timeout: 30_000 }, async () => {
     const { files, sources } = await loadedByStart()
     const own = files.filter((file) => file.startsWith(installed))
-    // The bundle has about 1,400 sources. Code that several commands share is in separate small files.
+    // Startup must load few files, although the bundle is built from about 1,400 source files.
     assert.ok(own.length < 50, `${own.length} files of ours`)
     for (const source of ['src/cli/commands/start.ts', 'src/server/chronik.ts']) {
       assert.ok(sources.includes(source), `${source} is not among ${sources.join(' ')}`)

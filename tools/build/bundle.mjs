@@ -7,7 +7,10 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { withLinesOnly } from './line-maps.mjs'
 
-/** These packages are bundled: little of `zod` is used, and every start would load `commander` file by file. */
+/**
+ * The dependencies that are inlined into the bundle. Only a small part of `zod` is used, and `commander` is slow to load as separate
+ * files.
+ */
 const TAKEN_IN = ['commander', 'zod']
 
 /** The folder of the producer and consumer programs of `chronik chaos`. */
@@ -61,7 +64,7 @@ export function bundle(outDir) {
   }
 }
 
-/** esbuild keeps the doc comments of class members. Their line breaks stay, so that the source maps stay valid. */
+/** Removes the doc comments that esbuild leaves on class members. Their line breaks are kept, so that the source maps stay valid. */
 function removeDocComments(folder) {
   for (const name of readdirSync(folder).filter((file) => file.endsWith('.js'))) {
     const file = join(folder, name)
@@ -98,9 +101,8 @@ function removeUnusedTypes(outDir) {
 }
 
 /**
- * Replaces the imports of Node's own modules with `require`, on the same lines so that the source maps stay valid. An import evaluates
- * every lazy export, which loads dozens of unused modules at each start. On an older Node it also fails on a missing name, before the
- * program can report the version.
+ * Replaces imports of Node's built-in modules with `require`, keeping line numbers for the source maps. An ESM import evaluates every
+ * lazy export, which slows startup. On an older Node it would also fail on a missing export before the version check runs.
  */
 function requireBuiltins(folder) {
   for (const name of readdirSync(folder).filter((file) => file.endsWith('.js'))) {

@@ -153,7 +153,7 @@ function brief(schema: JsonSchema): string {
   return typeof schema.type === 'object' ? schema.type.join(' | ') : (schema.type ?? 'anything')
 }
 
-/** Operations that the page does not show. */
+/** Returns the paths of the API operations that are missing from the page. */
 export function unlistedOperations(page: string): string[] {
   const paths = Object.values(operations).map(({ path }) => path)
   return paths.filter((path) => !page.includes(`${API_PATH}${path}\``))

@@ -26,7 +26,7 @@ export async function generatedPages(): Promise<readonly GeneratedPage[]> {
     { path: 'docs/reference/configuration.md', text: configurationPage() },
     { path: 'docs/reference/metrics.md', text: await metricsPage() },
     { path: 'ops/grafana/dashboard.json', text: dashboardText() },
-    // These files are duplicated because Helm reads only files inside the chart.
+    // Copy these files into the chart, because Helm can't read files outside it.
     { path: `${CHART}/files/dashboard.json`, text: dashboardText() },
     { path: `${CHART}/files/alerts.yaml`, text: fileText('ops/prometheus/alerts.yaml') },
     { path: `${CHART}/values.schema.json`, text: chartSchemaText() },

@@ -12,7 +12,7 @@ import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } f
 
 const root = join(import.meta.dirname, '../..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
-/** Prose may name a command or an option without its arguments, or with placeholders. */
+/** Parse errors that are tolerated for commands quoted in prose, which may omit arguments or use placeholders. */
 const INCOMPLETE = /missingArgument|MissingArgument|missingMandatory|invalidArgument|^missing the name/
 
 function disarm(command: Command): void {

@@ -1,4 +1,5 @@
-// The messages, alert rules and units of a released version outlive an upgrade, so the pages and sections that they name must exist.
+// Checks that the manual pages and sections referenced by released versions still exist, because users keep following those links
+// after an upgrade.
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -16,7 +17,7 @@ for (const { version, commit } of RELEASES) {
   test(`the links that version ${version} prints lead to the manual`, { skip }, () => {
     const args = ['grep', '-hI', 'docs/', commit, '--', 'src', 'console', 'ops', ':!*.test.*']
     const lines = execFileSync('git', args, { cwd, encoding: 'utf8' })
-    // Users do not see the comments of TypeScript files.
+    // Strip source comments first, because only links that are printed to users matter.
     const printed = mentionsIn(lines.replaceAll(/^\s*(\/\/|\/?\*).*/gm, ''))
     const pages = globSync('docs/**/*.md', { cwd }).map((path) => ({
       path,

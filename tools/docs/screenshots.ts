@@ -41,7 +41,7 @@ const pictures: readonly Picture[] = [
   { name: 'console-acls', place: 'acls', height: 560 },
 ]
 
-/** The picture of the ACLs needs an authorizer; the clients here do not authenticate. */
+/** Enables an authorizer for the ACL screenshot. The clients do not authenticate, so the anonymous user is made a super user. */
 const settings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',

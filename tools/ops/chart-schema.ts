@@ -1,5 +1,5 @@
-// Generates the JSON schema that Helm validates the chart's values against, including every node setting. A setting that users must
-// not give has an explanation as its required value, because that is the only part of a schema that Helm prints.
+// Generates the JSON schema for the Helm chart's values, including every node setting. A forbidden setting's only allowed value is an
+// explanatory text, so that Helm prints the explanation in its error.
 
 import { tlsConfigs } from '../../src/base/config/tls-configs.ts'
 import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
@@ -45,7 +45,10 @@ const among = (properties: Readonly<Record<string, Schema>>): Schema => ({
   additionalProperties: false,
   properties,
 })
-/** `optional`: values that came after the first release, which `helm upgrade --reuse-values` does not supply. */
+/**
+ * An object schema that allows only these properties. `optional` lists values added after the first release, which `helm upgrade
+ * --reuse-values` omits.
+ */
 const exactly = (
   properties: Readonly<Record<string, Schema>>,
   optional: Readonly<Record<string, Schema>> = {},
@@ -55,8 +58,8 @@ const exactly = (
 })
 
 /**
- * Whether a value may be absent. Helm drops the default of a key that is set to null, which would leave the cluster unsecured without
- * `access`, and empty without `nodes`.
+ * Whether the schema may allow this value to be absent. Other values are required, because setting one to null makes Helm drop its
+ * default, which for `access` would leave the cluster unsecured.
  */
 function mayBeEmpty({ type, pattern, required }: Schema = {}): boolean {
   if (type === 'string') return pattern === undefined || new RegExp(String(pattern)).test('')
@@ -73,7 +76,7 @@ const linkSchema = among({
   exclude: topicPatterns,
   skip: { type: 'array', items: oneOf('acls', 'quotas', 'groups') },
   rate: matching('^$|^[0-9]'),
-  // Credentials in the URL would be visible in the pod's spec.
+  // Reject URLs with credentials, which would be visible in the pod's spec.
   registry: matching('^$|^https?://[^@]+$'),
   resources: map,
 })
@@ -143,7 +146,7 @@ export function chartSchemaText(): string {
         securityContext: map,
         clusterDomain: matching('^[a-z0-9.-]+$'),
         ipv6: isOn,
-        // Helm passes `global` to every subchart.
+        // Allow `global`, which Helm passes to every subchart.
         global: map,
       },
       { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount, link: linkSchema },

@@ -44,7 +44,7 @@ describe('the systemd unit', () => {
 
   test("accepts notifications from the node's child processes", () => {
     assert.deepEqual([values('Type'), values('NotifyAccess')], [['notify'], ['all']])
-    // The notifier is looked up in the unit's PATH.
+    // The unit's PATH must include /usr/bin, where the node finds `systemd-notify`.
     assert.match(values('Environment')[0] ?? '', /^PATH=.*:\/usr\/bin(:|$)/)
     assert.ok(seconds('WatchdogSec') >= 30, 'a machine that swaps is not hung')
   })

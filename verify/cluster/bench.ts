@@ -32,7 +32,7 @@ export interface BenchOptions {
   /** The client libraries that generate load. Most scenarios use one. */
   readonly clients: readonly ClientName[]
   readonly repeat: number
-  /** Added to the time before each fault. */
+  /** Extra time to wait before each fault. */
   readonly settleMs: number
   readonly proxied: boolean
   readonly tapped: boolean
@@ -62,7 +62,7 @@ export class Bench {
   readonly recorder: Recorder
   readonly figures = new TimingSamples()
   readonly problems: string[] = []
-  /** Observes produce requests and responses, if the scenario is `tapped`. */
+  /** Observes produce requests and responses, if the scenario routes clients through proxies (`tapped`). */
   readonly watch: ProduceWatch
   /** By node id. Empty if the scenario needs no small disks, or if they can't be mounted. */
   readonly disks = new Map<number, SmallDisk>()
@@ -158,7 +158,7 @@ export class Bench {
     readonly timeoutMs: number
     readonly client?: ClientName
     readonly lingerMs?: number
-    /** Set if the driver connects through another listener than the harness does. */
+    /** Overrides the bootstrap address and credential files, for a driver that uses a different listener. */
     readonly access?: { readonly bootstrap: string; readonly files: string }
   }): Promise<LoadDriver> {
     const client = options.client ?? this.client

@@ -32,7 +32,7 @@ interface SentRequest {
 export class ProduceWatch {
   /** The batches that were rejected as out of order, oldest first. */
   readonly outOfOrder: string[] = []
-  /** `ID/EPOCH`, by client. */
+  /** The producer identities (`ID/EPOCH`) that each client has used. */
   readonly identities = new Map<string, Set<string>>()
   /** Counts the error responses, by error name. */
   readonly refusals = new Map<string, number>()

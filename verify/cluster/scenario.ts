@@ -13,7 +13,7 @@ export interface Scenario {
   readonly nodes: readonly number[]
   /** Whether the scenario cuts links between nodes, which needs proxies. */
   readonly proxied?: boolean
-  /** Whether clients connect through taps, so that `bench.watch` sees their requests and the responses. */
+  /** Whether clients connect through TCP proxies, so that `bench.watch` can observe their requests and responses. */
   readonly tapped?: boolean
   /** Whether each node gets its own small disk that can be filled. This needs permission to mount. */
   readonly smallDisks?: boolean

@@ -86,7 +86,7 @@ export class Taps {
     }
     this.#sockets.add(from)
     from.on('data', send)
-    from.on('error', () => undefined) // `close` follows
+    from.on('error', () => undefined) // ignore the error, because the `close` handler cleans up
     from.on('close', () => {
       this.#sockets.delete(from)
       // Queue the end of the stream behind the remaining bytes.

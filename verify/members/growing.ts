@@ -71,7 +71,7 @@ test('scaling to 1, 3, 5 and 3 nodes and replacing all founders loses or duplica
   const scaled = new Scaled(1)
   const { cluster } = scaled
   scaled.change(1, { cluster: undefined })
-  // The oldest standalone nodes wrote no descriptors.
+  // Create logs without a Raft configuration, as the oldest standalone nodes did.
   const create: LocalStore['create'] = Reflect.get(LocalStore.prototype, 'create')
   t.mock.method(LocalStore.prototype, 'create', function (this: LocalStore, ...[id, log]: Parameters<typeof create>) {
     return create.call(this, id, { ...log, descriptor: new Uint8Array() })
@@ -106,7 +106,7 @@ test('scaling to 1, 3, 5 and 3 nodes and replacing all founders loses or duplica
   await scaled.retire(1)
   cluster.kill(2)
   await scaled.remove(2)
-  // None of the nodes in this node's --join list is a member any more.
+  // Restart node 3, although every node in its --join list has since been removed.
   cluster.kill(3)
   await cluster.boot(3)
   timer.cancel()
@@ -168,7 +168,7 @@ test("with identical flags, listed nodes form the cluster, others join, and a re
   await scaled.retire(4)
   await cluster.boot(4)
   assert.equal(cluster.node(4).nodeId, 5)
-  // This node learns of its removal only after it restarts.
+  // Remove node 1 while it is down, so that it learns of its removal only after a restart.
   cluster.kill(1)
   await scaled.remove(1)
   await cluster.boot(1)

@@ -18,7 +18,7 @@ async function memberMachines(t: TestContext) {
   const raft = (machine: number) => all.at('raft', machine)
   const listening = (machine: number) => `--raft ${raft(machine)} --cluster-secret-file ${secret}`
   const join = (machine: number, through: string) => all.start(machine, `${listening(machine)} --join ${through}`)
-  /** Also waits for the exit, which releases the data directory. */
+  /** Starts a node whose join must be refused, and waits for it to exit and release its data directory. */
   const refusedJoin = async (machine: number, through: string, message: RegExp) => {
     const node = await join(machine, through).says(message)
     assert.notEqual((await node.ended).code, 0)

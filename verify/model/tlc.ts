@@ -64,7 +64,7 @@ export async function runTlc(task: Task): Promise<Outcome> {
   mkdirSync(path.join(directory, 'tmp'), { recursive: true })
   writeFileSync(path.join(directory, 'MC.tla'), task.module)
   writeFileSync(path.join(directory, 'MC.cfg'), task.configuration)
-  // A short search ends before the JVM's optimising compiler pays off, but a long one needs it.
+  // Single-worker searches are short, so they run faster without the JVM's optimizing compiler.
   const jvm =
     task.workers === 1 ? ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx1g'] : ['-XX:+UseParallelGC', '-Xmx4g']
   const mode =

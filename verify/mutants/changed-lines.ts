@@ -1,4 +1,4 @@
-// The source lines that a change touched, so that its mutants can be tried without the rest.
+// Finds the source lines changed since a commit, so that mutation testing can be limited to them.
 
 import { execFileSync } from 'node:child_process'
 import { ROOT } from '../../harness/paths.ts'

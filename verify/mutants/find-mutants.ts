@@ -1,4 +1,5 @@
-// Finds the mutants of one source file by the rules of its target. Assertions are not mutated, because they only state what is true anyway.
+// Finds the mutants of one source file, according to the target's mutation rules. Assertions are not mutated, because removing one
+// changes no behaviour.
 
 import { basename } from 'node:path'
 import { parseSync } from 'oxc-parser'
@@ -26,7 +27,7 @@ interface Node {
 
 const COMPARISONS: ReadonlySet<string> = new Set(['===', '!==', '<', '>', '<=', '>='])
 
-/** Maps a function to an equivalent with weaker guarantees. */
+/** Maps a function name to the replacement that a mutant calls instead, such as a write without fsync. */
 const WEAKER: Readonly<Record<string, string>> = { writeDurably: 'write' }
 
 export function findMutants(path: string, source: string, rules: MutationRules): Mutant[] {

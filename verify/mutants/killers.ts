@@ -9,7 +9,7 @@ export type Killer =
   | { readonly kind: 'fuzz'; readonly seed: number }
   | { readonly kind: 'hang' | 'crash' | 'nobody' }
 
-/** By the mutant's key. */
+/** The test or failure that killed each mutant, keyed by `Mutant.key`. */
 export type Killers = ReadonlyMap<string, Killer>
 
 const INDENT = '  '

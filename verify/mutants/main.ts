@@ -87,7 +87,10 @@ async function tryMutant(tree: string, mutant: Mutant, effort: Effort): Promise<
   }
 }
 
-/** Runs the mutant's previous killer, then each stage. Given a set of files instead, runs every stage that applies to them. */
+/**
+ * Runs the tests and returns the first failure. For a mutant, the test that killed it last time runs first. For a set of files, all
+ * applicable stages run.
+ */
 async function findFailure(
   tree: string,
   effort: Effort,

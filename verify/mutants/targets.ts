@@ -15,7 +15,7 @@ export interface MutationRules {
   readonly assignments: boolean
   /** In these functions, pairs of statements are swapped. */
   readonly ordered: ReadonlySet<string>
-  /** Whether a majority is made off by one, and a minimum or maximum is replaced by each of its arguments. */
+  /** Whether to mutate quorum arithmetic: a majority is changed by one, and a min or max call is replaced by each of its arguments. */
   readonly counts: boolean
 }
 
@@ -47,7 +47,7 @@ const STORAGE: MutationTarget = {
   sources: [{ folder: 'src/storage', only: /^(?!dump|recovery\/damage-journal)/ }],
   copies: ['src/storage', 'verify/storage'],
   rules: {
-    // Without these calls, data is not durable in time, is not removed in time, or is not verified.
+    // Calls that make data durable, delete it or verify it. Removing any of them should fail a test.
     calls: new Set([
       'sync',
       'writeDurably',
@@ -83,7 +83,7 @@ const STORAGE: MutationTarget = {
     ordered: new Set(),
     counts: false,
   },
-  // On a slow CPU the unit tests take half a minute, and one fuzzer seed takes a tenth of a second.
+  // The timeouts allow for a slow CPU, on which the unit tests take 30 s and one fuzzer seed takes 0.1 s.
   stages: [
     { kind: 'unit', tests: [{ folder: 'src/storage', only: /^/ }], timeoutMs: 90_000 },
     { kind: 'fuzz', timeoutMs: 300_000 },
@@ -91,7 +91,7 @@ const STORAGE: MutationTarget = {
   equivalent: EQUIVALENT_STORAGE,
 }
 
-/** Excludes the files that only carry bytes between nodes. */
+/** Matches the files of src/peers to mutate, which excludes the RPC and frame plumbing. */
 const PEERS = /^(?!(rpc|frame-kinds|methods)\.)[^/]+$/
 const REPLICATION = /^(?!(group\/(descriptor|group-codec|group-id)|options|observer)\.)/
 
@@ -101,7 +101,7 @@ const RAFT: MutationTarget = {
     { folder: 'src/replication', only: REPLICATION },
     { folder: 'src/peers', only: PEERS },
     { folder: 'src/peers/liveness', only: /^(?!heartbeat|liveness-options)/ },
-    // These keep the order of a lane, and decide when the memory of a batched frame is reused.
+    // These transport files are included because they determine message order and buffer reuse.
     { folder: 'src/peers/transport', only: /^(?:frame-builder|send-queue)\./ },
   ],
   copies: ['src/raft', 'src/peers', 'src/replication'],
@@ -174,8 +174,7 @@ const RAFT: MutationTarget = {
     ordered: new Set(['applyEffects']),
     counts: true,
   },
-  // Each stage takes about a second and the last one ten or more, or ten times that on a slow CPU. The Raft core is independent of
-  // the replication layer, but that layer's tests depend on it.
+  // The timeouts allow for a CPU ten times slower than usual. The Raft core's own tests run only for mutants in src/raft.
   stages: [
     { kind: 'unit', tests: [{ folder: 'src/raft', only: /^(?!random)/ }], files: /^src\/raft\//, timeoutMs: 30_000 },
     {

@@ -1,4 +1,4 @@
-// The released `chronik restore` reads today's backups as long as it would restore them correctly, and refuses the others.
+// Tests that a released `chronik restore` reads the current build's backups if it can restore them correctly, and refuses them otherwise.
 
 import assert from 'node:assert/strict'
 import path from 'node:path'
@@ -31,7 +31,7 @@ test(
     const transactional = pieceOf(1, 2)
     putInt16(transactional.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT)
     await writeChunk(writer, [transactional])
-    // The backup is also refused if the chunk is in an earlier page and the newest pages are in the old format.
+    // Append more plain records. The backup must still be refused when the transactional batch is no longer among the newest ones.
     for (let offset = 2; offset < 6; offset++) {
       const planned = open().then((backup) => backup.pieces(new Set([TOPIC_ID])))
       await assert.rejects(planned, /written by a later version of Chronik/)

@@ -39,7 +39,7 @@ const FORMER_NAMES: Readonly<Record<string, string>> = {
 
 const SOURCE_IMPORT = /^import (type )?\{([^}]*)\} from '((?:\.\.\/)+src\/)([^']+)'$/gm
 
-/** Loads a copy of the tables whose imports name the released build's modules. */
+/** Loads the format tables for both builds. For the released build, it copies the tables and rewrites their imports. */
 export async function bothBuilds(release: Release): Promise<BothBuilds> {
   const beside = path.dirname(releasedSources(release))
   const copy = mkdtempSync(path.join(beside, 'formats-'))
@@ -71,7 +71,10 @@ function modulesByExport(sources: string): Map<string, string[]> {
   return modules
 }
 
-/** Resolves each import by its name, so that moving a module needs no change here. The path disambiguates equal names. */
+/**
+ * Rewrites a table's imports to the released build's modules. Imports are matched by exported name, so moving a module needs no
+ * change here.
+ */
 function withReleasedImports(table: string, modules: ReadonlyMap<string, readonly string[]>): string {
   return table.replace(
     SOURCE_IMPORT,

@@ -1,4 +1,4 @@
-// Compares the records noted in a fixture with those that are read now.
+// Compares the records that a fixture lists as produced with the records that are read back.
 
 import type { ConsumedRecord } from '../../src/client/consumer/consumer.ts'
 import { type Fixture, notedHeaders, type NotedRecord, fixtureTextOf } from './fixture.ts'

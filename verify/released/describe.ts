@@ -28,7 +28,7 @@ export async function describeCluster(
   }
   const brokerConfigs: Record<string, Configs> = { '': await configsOf(cluster, 'broker', '') }
   for (const { id, host, port } of nodes) {
-    // A node reports only its own configs.
+    // Connect to each node directly, because a node describes only its own configs.
     const itself = new Cluster(cluster.env, { bootstrap: [{ host, port }], homeFirst: true })
     brokerConfigs[id] = await configsOf(itself, 'broker', String(id))
     itself.close()

@@ -1,5 +1,5 @@
-// The part of a fixture that needs feature level 14: transactions, a group of the consumer protocol, a share group, schemas and a linked
-// topic. Their topics and groups have a prefix, which keeps them out of the checks of plain records and classic groups.
+// Writes and checks the fixture data that needs feature level 14: transactions, a KIP-848 group, a share group, schemas and a linked
+// topic. A name prefix excludes these topics and groups from the other checks.
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../harness/wait.ts'
@@ -48,10 +48,10 @@ const REFERRING = {
   ...avroRecord('Invoice', { name: 'order', type: 'Order' }),
   references: [{ name: 'Order', subject: 'orders', version: 2 }],
 }
-/** Their ids are 2 and up; id 1 is a deleted version. */
+/** The registered schemas. Their ids start at 2, because id 1 belongs to a deleted version. */
 const SCHEMAS = { orders: ORDER_2, protobuf: PROTOBUF, json: JSON_SCHEMA, invoices: REFERRING }
 
-/** `line` is a method and a path of the schema registry. */
+/** Sends a request to the schema registry. `line` is an HTTP method and a path, separated by a space. */
 async function registry({ http }: FeatureNodes, line: string, body?: object): Promise<unknown> {
   const [method = '', path = ''] = line.split(' ')
   const response = await fetch(`http://${http}/schema-registry${path}`, {
@@ -85,7 +85,7 @@ async function offsetsOf(cluster: Cluster, groupId: string): Promise<number[]> {
   return found.map(({ offset }) => offset)
 }
 
-/** Writes the state that the nodes checkpoint when they restart, and that goes into the backup. */
+/** Writes the fixture's transactions and other level 14 state. It runs before the nodes restart and the backup is taken. */
 export async function fillFeatures(nodes: FeatureNodes, replicationFactor: number): Promise<void> {
   const { cluster } = nodes
   await createTopic(cluster, { name: TRANSACTIONAL, partitions: 1, replicationFactor })
@@ -190,7 +190,7 @@ export async function checkContinued(nodes: FeatureNodes): Promise<void> {
   await waitForValues(cluster, LINKED, [...LINKED_VALUES, 'own'])
 }
 
-/** Checks the features' state after a restore of the fixture's backup. */
+/** Checks the transactions, groups and other level 14 state after the fixture's backup has been restored. */
 export async function checkRestored(nodes: FeatureNodes): Promise<void> {
   const { cluster } = nodes
   await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])

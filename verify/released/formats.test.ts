@@ -103,7 +103,7 @@ function compareNumbers({ today, released }: BothBuilds): void {
   })
 }
 
-/** Any config value that one build accepts must be readable by the other when it finds it in the metadata. */
+/** Checks that each build can parse every config value that the other build may write to the metadata. */
 function compareConfigs(release: Release, { today, released }: BothBuilds): void {
   const numbers = [-(2 ** 40), -2, -1, 0, 1, 2, 100, 2 ** 20, 2 ** 31 - 1, 2 ** 40].map(String)
   const words = ['', 'true', 'false', 'delete', 'compact', 'delete,compact', 'CreateTime']

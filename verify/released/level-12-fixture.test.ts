@@ -1,6 +1,6 @@
-// Data directories of feature level 12 must always open. Node 1 founded the cluster, node 2 joined, and node 3 joined and was
-// removed. They hold schemas and three reassigned partitions: one moved before a checkpoint, one after it, and one was in a joint
-// epoch when both nodes were killed.
+// Tests that data directories written at feature level 12 still open. Node 1 founded the cluster, node 2 joined, and node 3 joined
+// and was removed. The directories hold schemas and three reassigned partitions: one moved before a checkpoint, one after it, and one
+// was in joint consensus when both nodes were killed.
 // `CHRONIK_WRITE_FIXTURE=1` writes the fixture if it is missing, which needs a build whose highest level is 12.
 
 import assert from 'node:assert/strict'
@@ -21,7 +21,7 @@ import { packHost, unpackOnHost } from './host-files.ts'
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-12')
 const TOPICS = ['checkpointed', 'journaled', 'joint']
 const [V1, V2] = [avroRecord('A', 'x'), avroRecord('A', 'x', 'y')]
-/** In simulated time, later than anything in the fixture. */
+/** The simulated time at which the nodes restart. It is later than every timestamp in the fixture. */
 const REOPENED_MS = 60_000
 
 function switchedOff(seed: number) {

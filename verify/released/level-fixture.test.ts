@@ -61,7 +61,7 @@ async function write(): Promise<void> {
   await add(second, ['c'], 'commit')
   await add(open, ['open 1'], 'open')
   await add(first, ['aborted 2'], 'open')
-  // Moving the log start writes a producer snapshot.
+  // Delete records to advance the log start offset, which makes the node write a producer snapshot.
   await cluster.settle(deleteRecordsBefore(client, [{ ...PLACE, offset: 2 }]))
   await cluster.stop(1)
   await cluster.boot(1)

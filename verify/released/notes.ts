@@ -15,7 +15,7 @@ import { dataRecordsIn } from '../../src/records/read.ts'
 import { fromLeader } from '../../src/chaos/clients/reading.ts'
 import { type NotedBatch, notedHeaders, type NotedRecord, fixtureTextOf } from './fixture.ts'
 
-/** Later Produce versions identify topics by id. */
+/** The last Produce version that identifies topics by name. */
 const PRODUCE_VERSION_MAX = 12
 const ANSWER_MS_MAX = 10_000
 
@@ -96,7 +96,7 @@ export class ProduceRecorder {
     }
   }
 
-  /** Drops the notes of a deleted topic. */
+  /** Discards the recorded outcomes and batches of a deleted topic. */
   forget(topic: string): void {
     this.#records = this.#records.filter((record) => record.topic !== topic)
     this.#batches = this.#batches.filter((batch) => batch.topic !== topic)

@@ -51,7 +51,7 @@ describe('data of released builds opens without loss', () => {
   })
 })
 
-// The nodes of a test that has timed out would keep this process alive.
+// Force an exit, because nodes left running by a timed-out test would keep the process alive.
 after(() => void setTimeout(() => process.exit(1), 10_000).unref())
 
 test('every release has fixtures', () => {
@@ -165,7 +165,7 @@ async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedG
     groupId,
     topics,
     autoCommitMs: undefined,
-    // If the coordinator moves just as the member leaves, the new coordinator waits for the session to expire.
+    // Use a short session, because a coordinator that misses the LeaveGroup during a failover waits for the session to expire.
     sessionTimeoutMs: SESSION_MS_MIN,
   })
   const firsts = new Map<string, number>()

@@ -49,7 +49,7 @@ export class FixtureCluster {
         ...(nodes.length > 1 ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } } : {}),
         http: { host: '127.0.0.1', port: 0 },
         config: { 'group.initial.rebalance.delay.ms': '0', ...config },
-        // Larger journal files are slow to preallocate.
+        // Use small journal files, which are faster to preallocate.
         storage: { journalFileBytes: 1 << 20 },
       }),
     )

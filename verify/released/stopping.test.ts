@@ -1,4 +1,4 @@
-// Tests a node that delays its shutdown until the others can do without it, among released nodes that do not support this.
+// Tests the controlled shutdown of a current node in a cluster with released nodes that do not support controlled shutdown.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -48,10 +48,9 @@ test('a stopping node waits until released nodes are back, while released nodes 
   await pass(10_000)
   assert.equal(waits.ms, undefined)
   await simulation.settle(start(1, 'released'), { withinMs: 20_000 })
-  // Released nodes don't report which peers they reach, so a restarted node is given time to connect to them.
+  // Give the restarted node time to connect. Released nodes do not report which peers they reach, so there is nothing to poll.
   await pass(12_000)
   assert.ok(waits.ms !== undefined)
-  // Node 3 returns, and all nodes are stopped. The released ones exit at once, and the current one does not wait for them.
   end(3)
   await simulation.settle(start(3, 'today'), { withinMs: 20_000 })
   await pass(3_000)

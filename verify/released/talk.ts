@@ -30,7 +30,7 @@ export async function runConversation(
     const frame = Buffer.concat(chunks)
     said.push(frame)
     if (said.length > FRAMES_MAX) {
-      // A caller that can't decode the response would retry forever.
+      // Stop the exchange, because a caller that can't decode the response would otherwise retry forever.
       endless.reject(new Error(`no end after ${FRAMES_MAX} frames`))
       return true
     }

@@ -19,7 +19,7 @@ import { packHost, unpackOnHost } from './host-files.ts'
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-15-wide-headers')
 const NODE = { nodes: 1, bounds: { storage: { journalFileBytes: 1 << 20 } } }
 const PLACE = { topic: 't', partition: 0 }
-/** Longer than `write` takes, in simulated time. */
+/** An upper bound on the simulated time that writing the fixture takes. */
 const WRITING_MS = 60_000
 
 const TIMESTAMPS = [-(2n ** 63n), -5n, NANOSECOND_TIMESTAMP, 2n ** 63n - 1n]

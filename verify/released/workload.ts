@@ -154,7 +154,7 @@ export async function formGroups(
   }
   for (const groupId of ['left', 'deleted']) {
     await (await open(groupId, SESSION_MS_MIN)).close()
-    // If the coordinator moves just then, it misses the LeaveGroup, and the member stays until its session expires.
+    // Wait for the group to become empty. If the coordinator fails over and misses the LeaveGroup, that takes until the session expires.
     await waitFor(
       'an empty group',
       WAIT_MS_MAX,

@@ -58,7 +58,10 @@ const FEATURE_SETTINGS = {
 
 const LOAD_MS = 1_000
 const JOINED = 4
-/** Members dial their stored addresses whenever a fixture is opened, until they learn the new ones. No other test listens on this host. */
+/**
+ * A loopback address that no other test uses. Nodes opened from a fixture dial their stored peer addresses first, and must not reach
+ * another test's nodes.
+ */
 const RAFT_HOST = '127.0.14.1'
 
 class Nodes {
@@ -223,12 +226,12 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
       await nodes.join()
       await nodes.move(MULTI_PARTITION_TOPIC)
     }
-    // A clean stop flushes everything to segments, which can then be compacted.
+    // Restart the nodes cleanly, which flushes all records to segments so that they can be compacted.
     await nodes.all((server) => server.stop())
     await nodes.all((server) => server.start())
     await untilCompacted(cluster)
     const stores = hasStores ? { stores: await noteStores(nodes, cluster, root) } : {}
-    // This move is only in the journals, the other one in the checkpoints.
+    // Reassign a partition after the restart, so that the fixture has one move that is only in the journals.
     if (joined.length > 0) await nodes.move(TRANSACTIONAL)
     const draining = ids.slice(1).slice(-1)
     for (const node of draining) await nodes.drain(node)
@@ -248,7 +251,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     member.abort()
     features?.abort()
     done.abort()
-    // Wait for the responses that were still in flight, because they count as acknowledgements.
+    // Let in-flight responses arrive, so that their records are recorded as acknowledged.
     await sleep(200)
     notes.abort()
     await loading

@@ -1,4 +1,4 @@
-// `npm run verify` names suites and scenarios one by one. None may be left out.
+// Checks that `npm run verify`, which lists suites and scenarios by name, omits none of them.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

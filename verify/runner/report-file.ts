@@ -1,4 +1,4 @@
-// The report on disk, and its relation to the checkout: a result counts only for the sources that produced it.
+// Reads and writes the `npm run verify` report. A recorded result is valid only while the checked-out sources match its commit.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
@@ -51,7 +51,7 @@ export class ReportFile {
     return existsSync(file) ? parseReport(readFileSync(file, 'utf8')) : []
   }
 
-  /** Whether the checkout matches the commit. The report itself may differ, so that committing it keeps its results valid. */
+  /** Whether the working tree matches the commit. The report file is ignored, so that updating it does not invalidate its own results. */
   #isCurrent(commit: string): boolean {
     const { root, file } = this.#options
     const report = path.relative(root, file)

@@ -29,7 +29,10 @@ const FAILED_BEFORE = 'failed before on this commit: '
 export const rowOf = (rows: readonly Row[], step: Step): Row | undefined =>
   rows.find(({ suite, command }) => suite === step.suite && command === step.command)
 
-/** A pass does not erase a failure on the same sources, because a test that fails once has found something. */
+/**
+ * Returns the rows with this result added. An earlier failure on the same sources stays visible after a pass, so that flaky tests are
+ * noticed.
+ */
 export function withRow(rows: readonly Row[], row: Row, isCurrent: IsCurrent): Row[] {
   const earlier = rowOf(rows, row)
   const others = rows.filter((one) => one !== earlier)
@@ -40,7 +43,7 @@ export function withRow(rows: readonly Row[], row: Row, isCurrent: IsCurrent): R
   return [...others, { ...row, note: notes[earlier.result] }]
 }
 
-/** Rows of commands that are not among `steps` are dropped. */
+/** Formats the report with one row per step. Results of commands that are not in `steps` are dropped. */
 export function formatReport(steps: readonly Step[], rows: readonly Row[], isCurrent: IsCurrent): string {
   const cells = steps.map((step) => {
     const row = rowOf(rows, step)

@@ -10,7 +10,7 @@ import type { Row } from './report.ts'
 const NOT_RUNNABLE = 77
 
 const NOTE_LENGTH_MAX = 200
-/** A process that the command left behind may hold the pipes open for ever. */
+/** How long to keep reading output after the command exits. A leftover child process could otherwise hold the pipes open forever. */
 const DRAIN_MS = 2_000
 
 export type Outcome = Pick<Row, 'result' | 'seconds' | 'note'>
@@ -20,7 +20,7 @@ export async function runCommand(
   { cwd, output }: { readonly cwd: string; readonly output: Writable },
 ): Promise<Outcome> {
   const startedMs = performance.now()
-  // With CI=true, a suite fails where it would otherwise skip a part and pass.
+  // Set CI=true, so that a suite fails instead of silently skipping tests.
   const env = { ...process.env, CI: 'true' }
   const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] })
   let tail = ''

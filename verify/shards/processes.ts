@@ -56,7 +56,7 @@ test('a single machine survives crashes, and goes back to one node', options, as
   await machine.kill()
 
   assert.equal((await (await start(1).says(/start with --shards 2/)).ended).code, 2)
-  // All shards change their Raft addresses at once, as when a single machine grows into a cluster.
+  // Restart with a different Raft address for every shard, as happens when a single machine grows into a cluster.
   machine = await start(1, `--shards 2 --raft ${at('raft', 2)} --set chronik.stop.wait.ms=600000`).ready()
   await run('cluster wait')
   await run('cluster remove 2 --yes')

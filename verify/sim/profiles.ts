@@ -32,14 +32,14 @@ export const FEATURES: readonly Feature[] = [
 
 export interface Profile {
   /**
-   * The faults of the main cluster. `full` and `short`: every kind, at random times within 30 or 5 virtual seconds. `aimed`: a few within
-   * 3 seconds, most of them at the features' moments. `own`: there is no main cluster, and the features bring their own.
+   * The main cluster's fault plan. `full` and `short` inject every kind of fault at random times within 30 or 5 simulated seconds.
+   * `aimed` injects a few within 3 seconds, mostly triggered by client steps. With `own` there is no main cluster.
    */
   readonly faults: 'full' | 'short' | 'aimed' | 'own'
   readonly features: readonly Feature[]
-  /** Only this feature's moments and counters count; the others provide load and checks. */
+  /** If set, only this feature supplies fault triggers and coverage counters. The other features just add load and checks. */
   readonly focus?: Feature
-  /** The features of one seed, if not all. */
+  /** Selects the features for one seed. By default, all of the profile's features run. */
   choose?(seed: number, bug: Bug | undefined): readonly Feature[]
   needs?(seed: number): SeedConstraints
 }
@@ -81,7 +81,7 @@ export function featureOf(bug: Bug): Feature {
   return FEATURES.find(({ bugs }) => bugs.includes(bug))!
 }
 
-/** The profile that was made to find the bug: the first that has its feature. */
+/** Returns the first profile that includes the bug's feature. */
 export function profileOf(bug: Bug): ProfileName {
   return PROFILE_NAMES.find((name) => PROFILES[name].features.includes(featureOf(bug)))!
 }

@@ -1,5 +1,5 @@
-// For each profile: its planted bugs, the problem that must reveal each, and a seed that did. `npm run sim -- --bugs --recorded`
-// checks them.
+// The expected results of planted bugs, by profile: the problem that must be reported for each bug, and a seed known to trigger it.
+// `npm run sim -- --bugs --recorded` checks them.
 
 import { MEMBERSHIP_BUGS } from './features/membership/bugs.ts'
 import type { ProfileName } from './profiles.ts'
@@ -18,7 +18,7 @@ const from = (seed: number, ...names: readonly ProblemName[]): RecordedFinding =
 })
 const loss = (seed: number): RecordedFinding => from(seed, 'record-lost', 'backup-lost', 'not-read')
 
-/** Bugs that are not listed here use seed 1. */
+/** The seed known to trigger each membership bug. Unlisted bugs use seed 1. */
 const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
   'learner-campaigns': 4,
   'joint-epoch-not-committed': 4,
@@ -30,7 +30,7 @@ const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
 }
 
 export const RECORDED_FINDINGS: Partial<Record<ProfileName, Readonly<Record<string, RecordedFinding>>>> = {
-  // Only a few, because CI runs them on every change.
+  // This profile lists only a few bugs, because CI runs them on every change.
   short: {
     'sync-does-nothing': from(1, 'node-failed', 'lost-write', 'unseen', 'vanished'),
     'retries-written-twice': from(1, 'duplicate', 'retry-written'),
@@ -56,7 +56,7 @@ export const RECORDED_FINDINGS: Partial<Record<ProfileName, Readonly<Record<stri
   ),
   registry: {
     'retired-id-forgotten': from(1, 'id-reused'),
-    // The leader's assertions refuse the batch that would reuse an id, so a client gets an internal error.
+    // This bug shows as a client error, because an assertion in the leader rejects the reused schema id.
     'registration-decided-early': from(1, 'client-failed'),
     'registration-not-durable': from(1, 'schema-lost'),
     'registry-read-unconfirmed': from(1, 'schema-lost'),

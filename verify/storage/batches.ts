@@ -28,7 +28,7 @@ export function makeBatches(
     const builder = new BatchBuilder()
     const records = chance.chance(0.7) ? 1 : chance.between(2, 5)
     for (let r = 0; r < records; r++) {
-      // Producers set the record timestamps, so they are not ordered.
+      // Backdate some timestamps, because real producers' timestamps are not monotonic.
       const timestampMs = at.nowMs - (chance.chance(0.2) ? chance.below(5_000) : 0)
       builder.append({ key: null, value: makeValue(chance, sizes.valueBytesMax), timestampMs })
     }

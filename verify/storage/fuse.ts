@@ -1,5 +1,5 @@
-// Chooses the disk step at which a process dies: any step, or one shortly after an operation of a chosen kind, because the most
-// critical operations (a rename, a directory sync) are rare.
+// Chooses the disk operation at which the process crashes. It is either any operation, or one shortly after a rare but critical one,
+// such as a rename or a directory sync.
 
 import type { Prng } from '../../src/env/sim/prng.ts'
 

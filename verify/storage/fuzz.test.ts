@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import type { FuzzOptions } from './plan.ts'
 import { describeFailure, fuzzSeed } from './run.ts'
 
-/** These few seeds reach every counter that is checked below. `npm run verify` runs ten thousand. */
+/** The start of a short seed range that reaches every coverage counter checked below. */
 const FIRST_SEED = 81
 const LAST_SEED = 121
 
@@ -50,9 +50,9 @@ test(`storage keeps what it reported durable, seeds ${FIRST_SEED} to ${LAST_SEED
 
 /** Regression seeds that once found a bug, with the options that reproduce it. */
 const FOUND: readonly FuzzOptions[] = [
-  // A deadlock: extents waited for journal space, while the task that frees that space waited for their log.
+  // Found a deadlock: writes waited for journal space, while the task that frees journal space waited for the same log.
   { seed: 997, without: ['large', 'drop', 'log-start', 'rewrite', 'hard-state', 'recovery-crash'] },
-  // The only journal file was full, and the size limit allowed no second one.
+  // Found a case in which the only journal file was full and the size limit allowed no second one.
   { seed: 52_609 },
 ]
 

@@ -78,7 +78,7 @@ async function shrink(first: FuzzOptions, failure: unknown): Promise<FuzzOptions
   return best
 }
 
-/** The message without its numbers. */
+/** Returns the failure message with numbers masked, so that failures of the same kind compare equal. */
 function kindOf(failure: unknown): string {
   return describeFailure(failure).replaceAll(/\d+/g, 'N').slice(0, 60)
 }

@@ -34,7 +34,7 @@ export async function damageFiles(host: SimHost, chance: Prng, settle: Settle): 
 interface How {
   readonly settle: Settle
   readonly chance: Prng
-  /** Releases the local data below `to`. Undefined if this seed does not use releases. */
+  /** Deletes local data below `to`, as tiered storage does. Undefined if this seed does not test that. */
   readonly release: ((to: number) => void) | undefined
 }
 
@@ -73,7 +73,7 @@ function borderIn(image: LogImage, { from, to }: DamagedRange, chance: Prng): nu
 async function repairFirst(log: StoredLog, image: LogImage, { settle, chance, release }: How): Promise<void> {
   const { damage } = log
   if (damage === undefined) return
-  // The leader can't supply data that it has released to tiered storage.
+  // Sometimes simulate a leader that has tiered part of the damaged range and so can't supply it.
   const has = Math.max(
     image.localStart,
     release !== undefined && chance.chance(0.4) ? borderIn(image, damage, chance) : 0,
@@ -89,7 +89,7 @@ async function repairFirst(log: StoredLog, image: LogImage, { settle, chance, re
     const bytes = Buffer.concat(part.map((batch) => batch.bytes))
     const next = await settle(log.repair(bytes, summarizeBatches(bytes)))
     if (next === part.at(-1)!.last + 1) continue
-    // The segment received its last bytes during the repair, so the repair must start over.
+    // The segment grew during the repair, so the repair must restart at the beginning of the damaged range.
     expect(next === damage.from, `log ${log.id}: a repair goes on at ${next}`)
     return
   }

@@ -30,7 +30,10 @@ export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
   return { voters: new VoterSet(set(), chance.chance(0.5) ? set() : undefined) }
 }
 
-/** Raises the hard state's floor before an install, as the Raft core does. Returns the `floorEpoch` field for the model's change. */
+/**
+ * Sometimes raises the hard state's floor (the minimum log position for voting) before a log reset, as Raft does. Returns the model's
+ * `floorEpoch` field.
+ */
 export function raiseFloor(life: Drawing, log: StoredLog, model: LogModel): { readonly floorEpoch?: number } {
   if (!draws(life, 0.7)) return {}
   const state = withHigherFloor(life, log.hardState)

@@ -37,7 +37,10 @@ export type ModelChange = { readonly turn: number } & (
   | { readonly kind: 'log-start' | 'release'; readonly offset: number }
 )
 
-/** The kinds of change that a reported durable position proves. No position is reported until a pending install is durable. */
+/**
+ * Whether a reported durable position proves that a change of this kind is durable. This holds for an install, because no position is
+ * reported while one is pending.
+ */
 const NAMED_BY_POSITION: { readonly [K in ModelChange['kind']]: boolean } = {
   batch: true,
   epoch: true,
@@ -50,7 +53,7 @@ const NAMED_BY_POSITION: { readonly [K in ModelChange['kind']]: boolean } = {
 /** The content of a log: its batches and its epoch table (law R1). Immutable. */
 export interface LogImage {
   readonly epochs: readonly ModelEpoch[]
-  /** The log was reset under a floor of this epoch: the hard state's floor is at least that (law R7). */
+  /** Set if the log was reset. The recovered hard state's `floor.epoch` must then be at least this epoch (law R7). */
   readonly floorEpoch?: number | undefined
   /** The batches that are served. None lies entirely below the local start. */
   readonly batches: readonly ModelBatch[]
@@ -187,8 +190,8 @@ export class LogModel {
   }
 
   /**
-   * Records that the store reported this position durable. That proves the appends that led to the position, but not a truncation
-   * down to it, because everything at or below it was durable before the truncation too.
+   * Records that the store reported this position as durable. This proves that the appends up to it are durable, but not a truncation
+   * back to it, because that position was already durable before the truncation.
    */
   reportedDurable(position: ModelPosition): void {
     this.createDurable = true
@@ -219,8 +222,8 @@ export class LogModel {
   }
 
   /**
-   * Yields the states that a crash may leave, shortest first. A truncation is atomic with the entries accepted after it in the same
-   * turn.
+   * Yields every log state that a crash may leave, shortest first. A truncation is atomic with the entries appended after it in the
+   * same event loop turn.
    */
   *candidates(): Generator<LogImage> {
     let image = this.#durableImage
@@ -230,13 +233,13 @@ export class LogModel {
     }
   }
 
-  /** Whether the next change is an entry and came in the turn of a truncation before it. */
+  /** Whether the change at `count` is an append that is atomic with an earlier truncation in the same event loop turn. */
   #insideTruncation(count: number): boolean {
     const next = this.#changes[count]
     if (next?.kind !== 'batch' && next?.kind !== 'epoch') return false
     for (let i = count - 1; i >= 0; i--) {
       const change = this.#changes[i]
-      // An install replaces the log and may wait for a later frame, so the entries after it did not cause the truncation.
+      // Stop at an install, which may be written separately, so later appends are not atomic with a truncation before it.
       if (change?.turn !== next.turn || change.kind === 'install') return false
       if (change.kind === 'truncate') return true
     }
@@ -301,13 +304,13 @@ export class StoreModel {
     return [...new Set([...this.#logs.keys(), ...this.#tombstones.keys()])]
   }
 
-  /** The tombstone that the next creation of the id starts from. */
+  /** Returns the hard state left by the dropped log with this id, which a re-created log starts from. */
   tombstone(id: string): StoredHardState | undefined {
     const last = this.#logs.get(id)?.at(-1)
     return last === undefined ? this.#tombstones.get(id) : last.tombstone
   }
 
-  /** The tombstones that a recovery may find if the id has no log: those of the drops since the last durable creation. */
+  /** Returns the hard states that recovery may find for a dropped log: one for each drop since the last durable creation. */
   mayLeave(id: string): (StoredHardState | undefined)[] {
     const all = this.#logs.get(id) ?? []
     const required = all.findLastIndex((log) => log.createDurable)

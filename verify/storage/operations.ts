@@ -91,7 +91,7 @@ export const truncate: Operation = (life, log, model) => {
   const borders = [...image.batches.map((batch) => batch.last + 1), ...image.epochs.map((e) => e.start)]
   const places = borders
     .filter((offset) => offset >= image.localStart)
-    // A log may start inside a batch, but a truncation never cuts inside one, because the log start is committed.
+    // Exclude offsets inside a batch, where Raft never truncates.
     .filter((offset) => !image.batches.some(({ base, last }) => base < offset && last >= offset))
     .flatMap((offset) => image.epochs.map(({ epoch }) => ({ epoch, offset })))
     .filter((position) => containsPosition(image, position))
@@ -140,7 +140,7 @@ export function releaseTo(life: StoreLifetime, log: StoredLog, model: LogModel, 
   count(life, 'release')
 }
 
-/** Resets the log, as a follower does whose leader's log starts above its end, or is compacted beyond what it can follow. */
+/** Resets the log, as a follower does when it can't catch up because the leader has deleted or compacted records that it needs. */
 export const install: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
@@ -167,7 +167,7 @@ export const install: Operation = (life, log, model) => {
   const floor = raiseFloor(life, log, model)
   log.install({ logStart: asOffset(logStart), begin: asOffset(at), epochs: entries })
   model.accept({ kind: 'install', logStart, at, epochs, ...floor, turn: life.turn() })
-  // A newly installed epoch may continue, but one that already had data in this log may not.
+  // Appends need a new epoch, unless the install itself added one.
   model.needsEpoch = epochs.length === known
   life.note(`install ${log.id} at ${at} in epoch ${epochs.at(-1)?.epoch}`)
   expect(log.logStart === logStart && log.end.offset === at, 'the log after an install')
@@ -308,7 +308,7 @@ export const read: Operation = (life, log, model) => {
   }
   life.watch(
     result.then(check, (error: unknown) => {
-      // If the log changed meanwhile, the requested range may be gone.
+      // A read may fail only if a concurrent change removed the requested range.
       const gone = error instanceof StoreError && ['offset-out-of-range', 'not-local', 'closed'].includes(error.code)
       expect(gone && !untouched(), `read ${log.id} ${from}..${below}: ${String(error)}`)
     }),
@@ -396,7 +396,7 @@ async function rewriteRange(life: StoreLifetime, log: StoredLog, range: SegmentR
   const gone = (error: unknown): undefined => {
     const codes = ['closed', 'offset-out-of-range', 'not-local', 'storage-full']
     const known = error instanceof StoreError && codes.includes(error.code)
-    // A failed write to an uncommitted rewrite is not fatal.
+    // Tolerate injected I/O errors, which are not fatal for an uncommitted rewrite.
     expect(known || String(error).includes('EIO (injected)'), `rewrite: ${String(error)}`)
     return undefined
   }
@@ -416,7 +416,7 @@ async function rewriteRange(life: StoreLifetime, log: StoredLog, range: SegmentR
       count(life, counts ? 'rewrite' : 'rewrite void')
     }
   } catch (error) {
-    // A batch that was replaced meanwhile may be longer, or belong to another epoch.
+    // Tolerate an assertion error, which occurs if a concurrent operation replaced a batch during the rewrite.
     const overtaken = error instanceof Error && error.name === 'AssertionError'
     if (!overtaken) gone(error)
   } finally {

@@ -24,9 +24,9 @@ const DRAWN = [
   'close',
   'damage',
 ] as const
-/** Enabled in every second seed without a random draw, so that the other seeds are unaffected. */
+/** Features enabled in every second seed. They use no random draw, so they do not change the other seeds' behaviour. */
 const ADDED = ['release'] as const
-/** Voters, floors and tombstones. Enabled in every third seed, also without a random draw. */
+/** The feature that covers voter changes and replica deletion. It is enabled in every third seed, without a random draw. */
 const MEMBERSHIP = 'membership'
 /** Parts of the fuzz that a reproduction can leave out, to see whether they matter. */
 export const FEATURES = [...DRAWN, ...ADDED, MEMBERSHIP] as const
@@ -34,7 +34,7 @@ export type Feature = (typeof FEATURES)[number]
 
 export const CRASHES = ['kill', 'cut', 'kill, then cut'] as const
 
-/** A crash at one given step, instead of the seed's own ones. */
+/** A crash at a specific disk step, which replaces the seed's random crashes. */
 export interface CrashAt {
   /** The index of the process lifetime, from 0. */
   readonly life: number

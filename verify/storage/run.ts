@@ -115,9 +115,9 @@ class FuzzRun {
   }
 
   /**
-   * Flips a bit or loses a segment while the store is stopped. Whatever is hit, reads must be correct or fail as corrupt, no log end
-   * may move back, and every log must be repairable (law R5), however often the repair is interrupted. Damage to the journal's last
-   * group is indistinguishable from a torn write, so that group is given nothing that matters.
+   * Flips a bit or deletes a segment while the store is stopped. Afterwards, reads must be correct or fail as corrupt, no log end may
+   * move back, and every log must be repairable (law R5), even if the repair is interrupted. The journal's last commit holds no
+   * important data, because damage there looks like a torn write.
    */
   async #damage(store: Store): Promise<void> {
     const life = this.#life(store)
@@ -171,7 +171,7 @@ class FuzzRun {
       const healed = await healLog(log, model, how)
       if (healed > 0) this.#counts.set('healed', (this.#counts.get('healed') ?? 0) + healed)
     }
-    // A repair is durable once it completes, but a release need not be.
+    // Flush, because deleting tiered local data, unlike a repair, is not durable on completion.
     if (this.#on('release')) await this.#await(store.flush())
     return true
   }
@@ -233,7 +233,7 @@ class FuzzRun {
         throw error
       }
     }
-    // If the recovery finished before the crash, it has not reported anything yet.
+    // Crash now if recovery finished before the planned crash point was reached.
     this.#fuse = undefined
     this.#checkFatals()
     this.#die()
@@ -362,8 +362,8 @@ class FuzzRun {
   }
 
   /**
-   * Ends the process, unless it has already died. After a failed sync, the page cache may show data that never reaches the disk. A
-   * restart must not rely on that data, whether a power cut comes at once or later.
+   * Crashes the process, unless it has already died. After a failed sync, the page cache may hold data that never reaches the disk,
+   * and recovery must not rely on that data.
    */
   #die(): void {
     const { chance } = this.#simulation

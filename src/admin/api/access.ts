@@ -8,7 +8,7 @@ import { ApiError } from '../errors.ts'
 import type { IsAuthorized, Operation } from './operation.ts'
 import type { NodeQuotas } from './quota-meter.ts'
 
-/** A request as the authorizer sees it. */
+/** The identity of an HTTP caller, with the authorizer and quotas that apply to its request. */
 export interface Caller {
   readonly requester: Requester
   readonly authorizer: Authorizer
@@ -59,7 +59,7 @@ export function authorizeOperation(
   else check(needs.named.transactionalId, AclResource.transactionalId, name)
 }
 
-/** The error does not reveal whether the resource exists. */
+/** Builds the error for a denied ACL check. The error does not reveal whether the resource exists. */
 export function authorizationError(operation: AclOperation, resource: AclResource, name: string): ApiError {
   const message = (what: string): string =>
     `not authorized to access ${what}: the ACL operation ${aclOperationName(operation)} is required`

@@ -38,7 +38,7 @@ export function auditHttpChange(log: Logger, requester: Requester, change: HttpC
   const named = [...Object.entries(change.params), ...(audit.input ?? []).map((name) => [name, input[name]] as const)]
   const fields = named
     .filter(([, value]) => value !== undefined)
-    // In the log, `node` is the node that writes the line.
+    // Log the `node` parameter as `target`, because the log's own `node` field names the node that writes the line.
     .map(([name, value]) => [name === 'node' ? 'target' : name, fieldOf(name, value)] as const)
   const listed = audit.list && (change.answer as Values | undefined)?.[audit.list]
   const items = Array.isArray(listed) ? listed.map((item) => JSON.stringify(item)) : []

@@ -23,7 +23,7 @@ export interface ApiContext {
   readonly admin: ClusterAdmin
   /** The metadata, and a method for every controller command. */
   readonly controller: MetadataView
-  /** Available before the node serves, because the data loss that it handles may keep the node from starting. */
+  /** Lists and accepts data loss. Available during startup, because unaccepted data loss may keep the node from starting. */
   readonly losses: LossAdmin
   readonly timers: Timers
   /** Undefined if no object store is configured. */

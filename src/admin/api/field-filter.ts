@@ -6,7 +6,7 @@ import { compareDecimals, type Decimal, decimalOf } from './decimals.ts'
 import { type FieldCondition, type ComparisonOperator, pathOf } from './field-condition.ts'
 import { plainTextOf } from './record-json.ts'
 
-/** Each record is counted once. */
+/** The number of records for each outcome of the filter. Each record is counted once. */
 export interface FieldCounts {
   /** The condition was true or false. */
   tested: number
@@ -86,7 +86,7 @@ export class FieldFilter {
     const json = text.trimStart()
     const root = isWhole || /^[{[]/.test(json) ? parsed(json) : undefined
     if (root === undefined) {
-      // A decoded number or string still has its schema id header.
+      // Text that starts with a schema id header and is not JSON counts as undecoded.
       if (hasSchemaIdFraming(record, this.#part) && parsed(json) === undefined) return 'encoded'
       if (plainTextOf(bytes) === undefined) return 'binary'
       return isWhole ? this.#compare(text, text) : 'notJson'
@@ -107,7 +107,7 @@ export class FieldFilter {
     let order: number | undefined
     if (typeof field === 'number' && this.#number !== undefined) {
       const rough = field - Number(this.#spellings.at(-1))
-      // Unequal doubles order like their decimals. Equal doubles may be a result of rounding, so compare the digits.
+      // If the doubles differ, their order is correct. Equal doubles may be rounded, so compare the exact digits then.
       order = Math.abs(rough) > 0 ? rough : compareDecimals(decimalOf(digits())!, this.#number)
     } else if (operator === '=' || operator === '!=') {
       if (!isNested(field)) order = this.#spellings.includes(String(field)) ? 0 : 1

@@ -28,7 +28,7 @@ const OFFSETS_VERSION_MAX = 9
 /** Small enough that one response does not block a node for long. */
 const GROUPS_PER_REQUEST = 100
 const OFFSETS_PER_REQUEST = 500
-/** Processing one offset is cheap, so many count as one step. */
+/** How many offsets count as one step of work when deciding whether to yield to the event loop. */
 const OFFSETS_PER_STEP = 50
 /** The number of share groups whose offsets are requested concurrently. */
 const SHARE_GROUPS_AT_ONCE = 50
@@ -51,7 +51,7 @@ export async function listGroupsOf(here: ApiContext): Promise<GroupList> {
     }),
   )
   const told = lists.flatMap(({ list }) => list ?? [])
-  // The nodes that responded may not know yet that the first group has created the offsets topic.
+  // Include this node's partition count of the offsets topic, because the responding nodes may not know of the topic yet.
   const known = { groups: [], led: new Set<number>(), partitions: partitionsKnown(here) }
   return {
     coordinators: new Map(

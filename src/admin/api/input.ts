@@ -36,7 +36,7 @@ export function bodyOf(schema: FieldsSchema | undefined, { body }: HttpRequest):
 function parsed(text: string): unknown {
   try {
     return JSON.parse(text, (name, value: unknown) => {
-      // Validation would silently ignore this key.
+      // Reject `__proto__` here, because schema validation would silently ignore that key.
       if (name === '__proto__') throw bad('there is no field __proto__')
       return value
     })

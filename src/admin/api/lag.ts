@@ -10,16 +10,16 @@ export interface GroupPosition extends TopicPartition {
   readonly committed: number | null
 }
 
-/** Each returns null where the partition's leader did not respond. */
+/** Looks up a partition's end offset or lag. Both methods return null if the partition's leader did not respond. */
 export interface Lags {
   endOf(at: TopicPartition): number | null
   lagOf(at: GroupPosition): number | null
 }
 
 /**
- * A ListOffsets request can name a partition only once, so each distinct offset needs its own request. Only this many offsets nearest
- * the log end are queried. A group further behind uses the skipped count of the nearest queried offset ahead of it, which is a lower
- * bound.
+ * The maximum number of committed offsets per partition whose exact lag is queried. Each needs its own ListOffsets request, so only
+ * those nearest the log end are queried. For a group further behind, the number of markers and aborted records to subtract is taken
+ * from the nearest queried offset, so its lag may be overstated.
  */
 const OFFSETS_PER_PARTITION_MAX = 8
 

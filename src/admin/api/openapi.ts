@@ -125,7 +125,7 @@ export function schemaOf(
 
 function moved(schema: JsonSchema, io: 'input' | 'output'): JsonSchema {
   const text = JSON.stringify(schema, (key, value: unknown) => {
-    // Later versions may add fields to responses.
+    // Allow additional properties in response schemas, because later versions may add fields.
     if (key === 'additionalProperties' && value === false && io === 'output') return undefined
     if (typeof value === 'number' && Math.abs(value) === Number.MAX_SAFE_INTEGER) return undefined
     return key === '$ref' && typeof value === 'string' ? value.replace('#/$defs/', '#/components/schemas/') : value

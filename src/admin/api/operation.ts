@@ -23,8 +23,8 @@ export type Operation = OperationFacts &
   )
 
 /**
- * The client quotas that apply. All but `none` include `request_percentage`. The router charges that one and `produce`; the handler of
- * `fetch` or `mutation` reports its bytes or partitions to its QuotaMeter. `none` is only for logging in and out.
+ * Which client quotas apply to an operation. Every kind except `none` (login and logout) is subject to `request_percentage`. The
+ * router charges request time and produced bytes; handlers report fetched bytes and partition mutations to their QuotaMeter.
  */
 export type QuotaKind = 'request' | 'produce' | 'fetch' | 'mutation' | 'none'
 

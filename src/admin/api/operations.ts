@@ -36,7 +36,7 @@ export const operations = {
 export type Operations = typeof operations
 export type OperationName = keyof Operations
 
-/** Clients name an operation by its method and path, so that they import only types. */
+/** The union of all operations. Clients select one by method and path, so that they need only type imports. */
 type AnyOperation = Operations[OperationName]
 export type PathOf<M extends Method> = Extract<AnyOperation, { method: M }>['path']
 export type OperationAt<M extends Method, Path extends string> = Extract<AnyOperation, { method: M; path: Path }>

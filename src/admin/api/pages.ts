@@ -19,7 +19,7 @@ export async function pageOfNames(
     readonly search?: string | undefined
     readonly after?: string | undefined
     readonly limit: number
-    /** Names that fail it are neither listed nor counted. */
+    /** Names for which this returns false are neither listed nor counted. */
     readonly isVisible?: (name: string) => boolean
   },
 ): Promise<PageOfNames> {

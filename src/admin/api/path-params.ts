@@ -1,5 +1,5 @@
-// The names in a request's path. Browsers and most HTTP clients remove the segments `.` and `..`, even when they are percent-encoded,
-// and an empty segment matches no route. So a name may be given in the query instead: `/groups/-?id=..`.
+// Extracts path parameters from a request. Most HTTP clients remove the segments `.` and `..`, even when percent-encoded, and an
+// empty segment matches no route. Such a value can be given in the query instead: `/groups/-?id=..`.
 
 import { NAME_IN_QUERY } from '../api-path.ts'
 import { ApiError } from '../errors.ts'

@@ -43,7 +43,7 @@ test('parallel producers that ignore Retry-After together get only the rate of t
 })
 
 test('a stream slows down to the request quota', async () => {
-  // 1% is 10 ms a second, which pays for 1 MB.
+  // A quota of 1% allows 10 ms of request time per second, which is the cost of sending 1 MB.
   const { simulation, meter } = limited('request_percentage', 1)
   async function* pieces(): AsyncIterable<string> {
     for (let i = 0; i < 300; i++) yield 'x'.repeat(100_000)

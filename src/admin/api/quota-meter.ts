@@ -62,7 +62,7 @@ export class QuotaMeter {
       if (delayedMs > DELAY_MS_MAX) throw this.#refusal(debt)
       await this.#waitFor(debt)
     }
-    // Charge synchronously after the check, so that requests that waited together are not all admitted.
+    // Do not await between the check and the charge, or all requests that waited together would pass the check.
     const bytes = Buffer.byteLength(body)
     this.#add('producer_byte_rate', bytes)
     this.#addTime(REQUEST_MS + bytes / BYTES_PER_MS)
@@ -83,7 +83,7 @@ export class QuotaMeter {
     return this.#debt(['consumer_byte_rate']) === undefined
   }
 
-  /** The request creates or deletes this many partitions in total. Call it before the change, and again if the number proves wrong. */
+  /** Charges the mutation quota for the total number of partitions that the request creates or deletes. A later call corrects the total. */
   mutates(partitions: number): void {
     assert(this.#kind === 'mutation', 'an operation on partitions declares the quota "mutation"')
     this.#add('controller_mutation_rate', partitions - (this.#mutations ?? 0))
@@ -114,7 +114,7 @@ export class QuotaMeter {
     }
   }
 
-  /** Not cached, because quotas can change and unused buckets can be dropped during a stream. */
+  /** Looks up the token bucket on every use, because quotas can change and idle buckets can be dropped during a stream. */
   #usage(name: ClientQuotaName): QuotaUsage | undefined {
     const quotas = this.#node?.quotas
     if (quotas?.hasQuotas !== true || !QUOTAS_OF[this.#kind].includes(name)) return undefined

@@ -18,7 +18,7 @@ import type { ScannedRecord } from './record-scan.ts'
 
 type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 
-/** This timeout keeps raw records readable while the registry has no leader. */
+/** The timeout of a schema lookup, so that records can still be read undecoded while the registry has no leader. */
 const LOOKUP_MS_MAX = 2000
 const OVER_LIMIT = 'the response reached its limit on decoding; ask for fewer records'
 
@@ -31,7 +31,7 @@ export class BrowserDecoding {
   readonly #decoder: RecordDecoder<RegisteredSchema>
   readonly #formats: KeyValueFormats
 
-  /** With `useRegistry`, the parts that have no format are decoded with their schemas. */
+  /** With `useRegistry`, keys and values without an explicit format are decoded with their registered schemas. */
   constructor(
     here: ApiContext,
     registry: NonNullable<ApiContext['registry']>,
@@ -55,7 +55,7 @@ export class BrowserDecoding {
     })
   }
 
-  /** Decodes a prefix of `records`, at least one record, into the form that the filters test. */
+  /** Decodes as many of `records` as time allows, at least one, so that filters can test the decoded JSON. */
   async forFilters(records: readonly LogRecord[], untilMs: number): Promise<ScannedRecord[]> {
     const results = await this.#decoder.decode(this.#topic, records, untilMs)
     return results.map((decoded, i) => {
@@ -71,7 +71,7 @@ export class BrowserDecoding {
     })
   }
 
-  /** The additional fields of each record of the response. */
+  /** Returns the `keyDecoded` and `valueDecoded` fields for each record of the response. */
   async forResponse(records: readonly LogRecord[]): Promise<DecodedFields[]> {
     const untilMs = this.#clock.monotonicMs() + SCAN_MS_MAX
     const results = await this.#decoder.decode(this.#topic, records, untilMs)

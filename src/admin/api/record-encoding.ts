@@ -27,7 +27,7 @@ interface EncodedRecord {
   readonly warnings: string[]
 }
 
-/** The longest that a produce request waits for the subject lookup, which only serves a warning. */
+/** The timeout for checking whether the topic has a subject. It is short, because the result is only used for a warning. */
 const WARNING_MS_MAX = 1000
 
 const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
@@ -51,7 +51,7 @@ export async function encodedRecord(
     record[part] = bytesFrom(text, { base64: body.base64, field: part })
     if (subject !== undefined) {
       record[part] = await withSchema(here, requester, { part, subject, text, message: body[`${part}Message`] })
-      // Deserializers would prefer such a header to the new id.
+      // Remove any schema id header, because deserializers would use it instead of the id just written into the payload.
       record.headers = record.headers.filter(({ key }) => !isSchemaIdHeader(key, part))
     } else if (format !== undefined && format !== 'string') {
       const bytes = encodePrimitive(text, format)
@@ -121,7 +121,7 @@ async function latestSchema(
 async function hasSubject(here: ApiContext, requester: Requester | undefined, subject: string): Promise<boolean> {
   const { registry, admin, timers } = here
   if (registry === undefined || requester === undefined) return false
-  // Without its topic the registry is empty, and need not be loaded.
+  // If the schemas topic does not exist, there are no subjects, so avoid loading the registry.
   if (admin.partitionCount(SCHEMAS_TOPIC) === 0) return false
   const list = async (): Promise<readonly string[]> => {
     const request = { prefix: subject, deleted: 'without', latestOnly: false, offset: 0, limit: 1 } as const

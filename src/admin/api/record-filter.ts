@@ -53,7 +53,7 @@ export class RecordFilter {
     return this.#filters.every((filter) => filter(record))
   }
 
-  /** Reports the records so far that the filters could not test. */
+  /** Reports how many of the records seen so far could not be tested, and why. */
   report(): FilterReport {
     const { counts, example, similarPath } = this.#field ?? {}
     const hints = { ...(example && { example }), ...(similarPath && { similarPath }) }

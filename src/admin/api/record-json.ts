@@ -46,7 +46,7 @@ export function bytesJson(bytes: Uint8Array | null): RecordJson['value'] {
 export function plainTextOf(bytes: Uint8Array): string | undefined {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
   if (CONTROL.test(text)) return undefined
-  // Invalid UTF-8 turns into replacement characters, which valid text may contain too.
+  // A replacement character may come from invalid UTF-8 or be part of valid text, so decode strictly to tell which.
   return text.includes('\ufffd') ? tryDecodeUtf8(bytes) : text
 }
 

@@ -18,8 +18,9 @@ export function parseOffsets(text: string): Offsets {
 }
 
 /**
- * After a scan for the newest records: for each partition, the offset below which records may exist that were not returned. Partitions
- * without such records are left out. `matched`: how many records passed the filter, including those that did not fit the response.
+ * Returns the cursor for paging backwards: for each partition, the offset below which unreturned records may exist. Partitions
+ * without such records are omitted. `matched` counts all records that passed the filter, including those that did not fit the
+ * response.
  */
 export function olderOffsets(ranges: readonly ReadRange[], { records, next }: ScanResult, matched: number): Offsets {
   const oldestReturned = new Map(records.toReversed().map((one) => [one.partition, one.offset]))

@@ -30,7 +30,7 @@ export interface ScanRequest {
   readonly limit: number
   /** If true, returns the last matching records instead of the first. */
   readonly newest: boolean
-  /** Decodes a prefix of the records, at least one, for `matches`. If undefined, `matches` gets the raw records. */
+  /** Decodes as many records as time allows, at least one, before `matches` tests them. If undefined, `matches` gets the raw records. */
   readonly decode?: ((records: readonly LogRecord[], untilMs: number) => Promise<readonly ScannedRecord[]>) | undefined
   readonly matches: (record: ScannedRecord) => boolean
   /** Called with the size of each fetched chunk. Returning false (quota exhausted) ends the scan after that chunk. */
@@ -286,7 +286,7 @@ class Scan {
     this.#scanned++
     progress.latestMs = Math.max(progress.latestMs, record.timestampMs)
     if (!matches(content)) return
-    // Empty headers take memory but no bytes, so the limits in bytes do not bound them.
+    // Limit the number of headers too, because empty headers use memory without counting towards the byte limits.
     this.#headersFound += record.headers.length
     if (this.#headersFound >= BATCH_PARTS_MAX) this.#bytesLeft = 0
     const found = { ...record, partition: progress.partition, compression }

@@ -89,7 +89,7 @@ async function answer(
   const { operation, handle } = served
   const { params, query } = pathParams(route.segments, segments, request.query)
   const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
-  // Before authorization, as in the Kafka protocol: a denied request takes time too.
+  // Charge the quota before authorizing, as for Kafka requests, because denied requests also cost time.
   await meter.admit(request.body)
   authorizeOperation(operation, params, caller)
   const input = {

@@ -18,13 +18,16 @@ export interface TransactionFilter {
   readonly durationFilter?: number
 }
 
-/** ListTransactions has no pages, and a node may coordinate a million ids. */
+/** A long timeout, because ListTransactions is not paginated and a node may coordinate a million ids. */
 const LIST_MS_MAX = 10_000
 const IDS_PER_REQUEST = 100
-/** The cost of one id, in steps of `Turns`. */
+/** The work that one id counts for when deciding whether to yield to the event loop. */
 const STEPS_PER_ID = 0.1
 
-/** The partition count of the transaction state topic: 0 until the first transactional producer starts. FindCoordinator would create it. */
+/**
+ * Returns the partition count of the transaction state topic, or 0 before the first transactional producer starts. Callers check this
+ * first, because FindCoordinator would create the topic.
+ */
 export const transactionStatePartitionCount = ({ admin }: ApiContext): number =>
   admin.partitionCount(TRANSACTIONS_TOPIC)
 
@@ -93,7 +96,7 @@ export async function fetchStableEnds(
   here: ApiContext,
   partitions: readonly TopicPartition[],
 ): Promise<ByPartition<StableEnd>> {
-  // In this order, records that arrive in between cannot make a partition look held back.
+  // Fetch the high watermarks first, so that records appended between the two requests do not look like an open transaction.
   const ends = await fetchHighWatermarks(here, partitions)
   const stable = await fetchLastStableOffsets(here, partitions)
   const found = new Map<string, StableEnd>()
@@ -109,7 +112,7 @@ export async function fetchStableEnds(
 
 export const isHeldBack = (end: StableEnd): boolean => end.lastStableOffset < end.highWatermark
 
-/** The held-back partitions whose producers are looked up: those with the most offsets held back. */
+/** Returns the partitions whose last stable offset is furthest behind the high watermark, up to the lookup limit. */
 export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
   const held = (end: StableEnd): number => end.highWatermark - end.lastStableOffset
   return [...ends]

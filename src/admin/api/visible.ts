@@ -1,5 +1,5 @@
-// Describe on the cluster does not reveal topics, groups or configs in the Kafka protocol. Events and metrics name them, so they are
-// filtered by the same ACLs.
+// Filters events and metrics by the caller's ACLs. They name topics, groups and configs, which the Describe ACL on the cluster does
+// not reveal in the Kafka protocol.
 
 import type { SeriesFilter } from '../../base/metrics/text-format.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
@@ -19,18 +19,18 @@ export const mayDescribeTopic = (may: IsAuthorized, name: string): boolean => ma
 export const mayDescribeGroup = (may: IsAuthorized, id: string): boolean => may(describe, group, id)
 export const mayDescribeTransaction = (may: IsAuthorized, id: string): boolean => may(describe, transactionalId, id)
 
-/** The filter caches an ACL decision, so a stream must create a new filter each time. */
+/** Returns a predicate for the events that the caller may see. It caches an ACL decision, so streams must not reuse it for long. */
 export function eventFilter(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>): (event: Event) => boolean {
   let seesAll: boolean | undefined
   return ({ kind, fields }) => {
     const { topic: name, group: id, action, principals } = fields
     if (typeof name === 'string' && !mayDescribeTopic(may, name)) return false
     if (typeof id === 'string' && !mayDescribeGroup(may, id)) return false
-    // The log shortens long transactional ids, so the ACLs of the id as logged do not suffice.
+    // A logged transactional id may be truncated, so also require Describe on all transactional ids.
     const logged = fields['transactionalId']
     const ids = typeof logged === 'string' ? [ANY_NAME, logged] : []
     if (!ids.every((one) => mayDescribeTransaction(may, one))) return false
-    // Audit records say who did what to anything at all.
+    // Audit records can name any user and resource, so they require Alter on the cluster.
     const isAudit = action !== undefined || principals !== undefined
     if (isAudit && !may(alter, cluster, CLUSTER_RESOURCE_NAME)) return false
     if (kind === 'config') {
@@ -47,7 +47,7 @@ export function eventFilter(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics
 
 function mayDescribeAll(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>): boolean {
   if (!mayDescribeTopic(may, ANY_NAME) || !mayDescribeGroup(may, ANY_NAME)) return false
-  // A deny ACL overrides the wildcard.
+  // Check every topic as well, because a deny ACL on one topic overrides the wildcard ACL.
   for (const name of admin.topics()) if (!mayDescribeTopic(may, name)) return false
   return true
 }
@@ -56,7 +56,7 @@ export function seriesFilter(may: IsAuthorized): SeriesFilter {
   return (label, value) => {
     if (label === 'topic') return mayDescribeTopic(may, value)
     if (label === 'group') return mayDescribeGroup(may, value)
-    // DescribeClientQuotas requires the same ACL.
+    // Per-user quota series require DescribeConfigs on the cluster, as DescribeClientQuotas does.
     return label !== 'user' || may(describeConfigs, cluster, CLUSTER_RESOURCE_NAME)
   }
 }

@@ -90,7 +90,7 @@ export class HttpAuthenticator {
       return { principal: HTTP_TOKEN_PRINCIPAL, by: 'token', holds: always }
     }
     const password = basicCredentialsOf(request)
-    // A proxy may require its own passwords and forward them to a cluster that has no users.
+    // Ignore the password if the cluster has no users, because it may be a proxy's own password that was forwarded.
     if (password !== undefined && this.#knowsUsers) {
       const { user, credentials } = await this.#check(password, request)
       const holds = (): boolean => hasSameCredentials(credentials, this.#credentialsOf(user))

@@ -77,7 +77,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
   })
 }
 
-/** The broker does not know a consumer group's isolation level, and assumes `read_committed`. */
+/** Yields the position of every group. Consumer groups are assumed to use `read_committed`, because the broker cannot know. */
 function* positionsOf(
   groups: GroupCoordinator,
   share: ClusterParts['share'],

@@ -1,5 +1,5 @@
-// How many offsets ahead of a group are markers or aborted records, which the lag metrics leave out. A local replica counts them;
-// for other partitions the leader is asked. Every count is a lower bound, so lag is never understated.
+// Counts the transaction markers and aborted records ahead of a group's offset, which the lag metrics subtract. The count comes from
+// a local replica, or else from the leader. Every count is a lower bound, so lag is never understated.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { ScrapeYieldPoint } from '../../base/metrics/registry.ts'
@@ -41,7 +41,7 @@ const partitionQuery = json.object({
 })
 
 const partitionCounts = json.object({
-  /** The offset range from `skippedTail`. It also applies to offsets that were committed after the count. */
+  /** The range of markers and aborted records at the log end (`skippedTail`). It also applies to offsets committed after the count. */
   tail: json.tuple(json.number, json.number),
   logStart: json.number,
   /** Keyed by the consumer's offset. Counted from `logStart` if that is higher. */
@@ -61,9 +61,9 @@ export const SKIPPED_OFFSETS_RPC = defineRpc({
 
 const RESPONSE_MS_MAX = 1_000
 const QUERIES_PER_CALL = 1_000
-/** The maximum number of counts that read the log, per scrape and node. For further consumers, only the tail is subtracted. */
+/** The maximum number of exact counts per scrape and node, because each reads the log. Other consumers get only the `tail` estimate. */
 const READS_MAX = 200
-/** The cost of one position, in steps of `Turns`. */
+/** The work that one position counts for when deciding whether to yield to the event loop. */
 const STEPS_PER_POSITION = 0.1
 
 export class SkippedOffsets {
@@ -106,7 +106,7 @@ export class SkippedOffsets {
     const asked = Array.from(await this.#queriesByNode(), async ([node, queries]) => {
       const results = await (node === 'local' ? this.#count(queries) : this.#ask(node, queries))
       for (const [i, query] of queries.entries()) {
-        // Without a response the previous counts stay, as the high watermarks do.
+        // If the node did not respond, keep the previous counts.
         const counts = i < results.length ? results[i] : known?.get(keyOf(query))
         if (counts) found.set(keyOf(query), counts)
       }
@@ -115,7 +115,7 @@ export class SkippedOffsets {
     return found
   }
 
-  /** The key undefined holds the leaderless partitions. */
+  /** Groups the queries by the node that can answer them. Leaderless partitions are under the key `undefined`. */
   async #queriesByNode(): Promise<ReadonlyMap<NodeId | 'local' | undefined, readonly Query[]>> {
     const { timers, host, controller, partitions, positions } = this.#options
     const turns = new Turns(timers)
@@ -186,7 +186,7 @@ function skipsNothing({ producers, log }: Partition, offsets: readonly number[])
   return producers.state.ledger.isUnused && offsets.every((offset) => offset >= log.logStart)
 }
 
-/** The number of skipped offsets ahead of a consumer at `offset`. The tail is counted from `tailFrom`. */
+/** Returns how many markers and aborted records lie ahead of `offset`. Those at the log end are counted from `tailFrom`. */
 function skippedFrom({ tail: [from, to], skipped }: Counts, offset: number, tailFrom = offset): number {
   return Math.max(skipped[offset] ?? 0, to - Math.max(from, tailFrom))
 }

@@ -46,7 +46,10 @@ export function declareUncommittedPartitions(
   )
 }
 
-/** A classic group with unparseable subscriptions reports itself subscribed to every name, even the invalid empty one. */
+/**
+ * Whether the group's subscription is known. A classic group with unparseable subscriptions matches every topic name, which the test
+ * for the empty name detects.
+ */
 function hasKnownSubscription(group: Group): boolean {
   return group.type !== 'share' && group.memberCount > 0 && !group.isSubscribedTo('')
 }

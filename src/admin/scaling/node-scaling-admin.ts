@@ -1,5 +1,4 @@
-// Executes an operator's reassignments and balance plans. Any node can do this: it plans from its own metadata, and the controller
-// validates.
+// Executes an operator's reassignments and balance plans. Any node can plan from its own metadata; the controller validates the moves.
 
 import type { NodeId } from '../../base/brand.ts'
 import { proposeBalance, REASSIGNMENTS_PER_BATCH, submitMoves } from '../../controller/balance/proposal.ts'
@@ -111,8 +110,8 @@ export class NodeScalingAdmin implements ScalingAdmin {
     const undone = await this.#removal.undo(nodeId, options)
     if (!undone.ok) return undone
     const kept = new Set(undone.value)
-    // A move must finish if it also evacuates another leaving node, or if cancelling it would put a replica on a node that is down or
-    // can't take one.
+    // Cancel the moves away from the kept nodes, except those that also evacuate another leaving node, or whose original nodes cannot
+    // take the replica back.
     const stays = (id: NodeId): boolean => controller.image.members.get(id)?.leaving === false
     const isUndone = ({ reassignment: { original, target } }: MovingPartition): boolean => {
       const removed = nodeIdsOf(votersWithout(original, target))

@@ -217,7 +217,10 @@ export class ReassignmentTracker {
     }
   }
 
-  /** A learner that copies more slowly than producers write counts as stalled. A queued move does not, while other moves run. */
+  /**
+   * Returns the longest time that any move has made no progress. Copying more slowly than producers write counts as no progress;
+   * waiting in the queue while other moves run does not.
+   */
   #stalledMs(groups: readonly MovingGroup[], moves: readonly MoveProgress[]): number {
     const atMs = this.#options.env.clock.monotonicMs()
     const isAnyRunning = moves.some(({ state }) => state === 'copying' || state === 'switching')
@@ -226,7 +229,8 @@ export class ReassignmentTracker {
     groups.forEach(({ id, reassignment: { startedMs, step } }, i) => {
       const { state, bytes, bytesCopied } = moves[i]!
       if (state === 'queued' && isAnyRunning) return
-      // A new leader only estimates the learner's earlier progress, so its figures are not comparable with its predecessor's.
+      // Include the leader in the stage, so that tracking restarts after a leader change: a new leader's progress figures are only
+      // estimates.
       const stage = `${startedMs} ${step?.id} ${this.#reports.get(id)?.catchUps[0]?.leader}`
       const now = { stage, bytesRemaining: bytes - bytesCopied, atMs }
       const best = this.#marks.get(id)

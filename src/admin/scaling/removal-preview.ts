@@ -29,7 +29,7 @@ export async function previewRemoval(parts: Parts, departure: Departure): Promis
   const { controller, probe } = parts
   const check = await controller.changeMember({ kind: 'leave', nodeId: departure.nodes[0]!, validateOnly: true })
   const { image } = controller
-  // The controller checks one node at a time, and names no topics.
+  // Check locally too, because the controller validates only one node at a time and its errors do not name the topics.
   const obstacle = leaveObstacle(image, departure, controller.brokerConfigs())
   if (obstacle !== undefined) return previewWithoutMoves([obstacle])
   if (check.errorCode !== ErrorCode.NONE) {

@@ -53,7 +53,7 @@ function logMetadataChange(log: Logger, change: MetadataChange): void {
 function logMemberChanges(log: Logger, { before, image }: MetadataChange): void {
   for (const [node, { leaving }] of image.members) {
     const old = before.members.get(node)
-    // A founder becomes a member by registering as a broker.
+    // Do not log founding nodes as joining. Unlike joining nodes, they are already registered as brokers when they become members.
     if (old === undefined && !image.brokers.has(String(node))) {
       log.info('a node joined the cluster', { event: 'node', node })
     } else if (old !== undefined && old.leaving !== leaving) {

@@ -120,7 +120,7 @@ class PartitionEventLogger {
     return { epoch: -1, missing: NOBODY, leaderless }
   }
 
-  /** During a reassignment, only the voters that stay: the others leave the ISR, or have not joined it yet, as intended. */
+  /** Returns the replicas that should be in the ISR. During a reassignment, replicas being added or removed are excluded. */
   #votersOf({ topicId, index }: Partition): readonly NodeId[] {
     const partition = this.#options.controller.image.topicsById.get(topicId)?.partitions[index]
     if (partition?.membership?.reassignment === undefined) return partition?.replicas ?? NOBODY

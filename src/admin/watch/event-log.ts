@@ -34,7 +34,7 @@ export interface NodeEvent {
 const EVENTS_MAX = 1_000
 /** The maximum length of a string field, because stack traces can be long. */
 const TEXT_MAX = 1_000
-/** Within ALIKE_MS, this many lines with the same message are stored separately. Further ones are only counted. */
+/** Within `REPEAT_WINDOW_MS`, this many lines with the same message are stored separately. Further ones are only counted. */
 const REPEATS_KEPT_MAX = 3
 const REPEAT_WINDOW_MS = 10_000
 
@@ -65,7 +65,7 @@ export class EventLog {
   /** Returns the newest `limit` events or, with `after`, the first `limit` after that sequence number. Oldest first. */
   read(limit: number, after?: number): readonly NodeEvent[] {
     const newest = this.#events.at(-1)?.sequence ?? 0
-    // `after` exceeds every sequence number if the clock was set back before the node restarted.
+    // Ignore a cursor beyond the newest event. That happens if the clock was set back before the node restarted.
     if (after === undefined || after > newest) return this.#events.slice(-limit)
     const at = this.#events.findIndex(({ sequence }) => sequence > after)
     return at < 0 ? [] : this.#events.slice(at, at + limit)

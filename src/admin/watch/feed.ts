@@ -91,7 +91,7 @@ export class ClusterEventStream {
     })
   }
 
-  /** A failure here is a bug. It ends all streams, so that readers notice and reconnect. */
+  /** Runs `act` in the background. A failure is a bug and ends all streams, so that readers notice and reconnect. */
   #run(act: () => Promise<unknown>): void {
     act().catch((error: unknown) => {
       const cause = stackOfError(error)
@@ -113,7 +113,7 @@ export class ClusterEventStream {
     if (++this.#ticks % STATS_TICKS === 0) this.#broadcast(frame('stats', { nodes: await watch.stats() }))
   }
 
-  /** The first call only records the position and returns no events. */
+  /** Returns the events since the previous call. The first call only records the position and returns none. */
   async #newEvents(): Promise<readonly Event[]> {
     const after = this.#seen
     const { events, next } = await this.#options.watch.events(EVENTS_MAX, after ?? new Map())

@@ -47,7 +47,7 @@ export class NodeEventLogger {
       log.info('there is a controller again', { event: 'election', node: controllerId })
     }
     this.#checksWithoutController = controllerId === undefined ? this.#checksWithoutController + 1 : 0
-    // Elections take less than a second.
+    // Warn only on the second consecutive check, because a normal election leaves no controller for less than a second.
     if (this.#checksWithoutController === 2) {
       log.warn('no controller is known: a majority of the nodes is down or unreachable', { event: 'election' })
     }

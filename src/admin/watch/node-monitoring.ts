@@ -23,7 +23,7 @@ export interface NodeMonitoringOptions {
   readonly events: EventLog
 }
 
-/** Enough for data that is served from memory. A slower node counts as unresponsive. */
+/** The timeout for querying another node. It is short, because the data is served from memory. */
 const ANSWER_MS_MAX = 700
 
 export class NodeMonitoring {

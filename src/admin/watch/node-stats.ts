@@ -71,7 +71,7 @@ export class StatsHistory {
     const { nodeId, clock, space, timers } = this.#options
     const turns = new Turns(timers)
     const sum = (name: string): Promise<number> => this.#sum(name, turns)
-    // Read these first, because they take several event loop turns with thousands of partitions. The rest are then from one instant.
+    // Compute the per-partition sums first, because they take several event loop turns. The other values are then read at one instant.
     const logBytes = await sum('chronik_partition_bytes')
     const leaders = await sum('chronik_partitions_led')
     const { loopMs, ...times } = this.#times

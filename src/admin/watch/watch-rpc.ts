@@ -40,7 +40,7 @@ const event: json.Type<NodeEvent> = json.object({
   first: number,
   atMs: number,
   level: json.oneOf('info', 'warn', 'error'),
-  // A newer build may have more kinds, and one such event must not hide the node's others.
+  // Accept any string, so that an event kind from a newer version does not make the whole response invalid.
   kind: json.string as json.Type<NodeEvent['kind']>,
   message: json.string,
   fields: json.record(json.union(json.string, numberOrNull, json.boolean)),

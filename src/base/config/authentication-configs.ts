@@ -25,7 +25,7 @@ export const JWKS_ACCESS_CONFIGS = {
   caFile: 'chronik.sasl.oauthbearer.jwks.endpoint.ca.file',
 } as const
 
-/** Each may also be set for one listener, as `listener.name.NAME.…`. */
+/** Each of these configs can also be set for a single listener, with the prefix `listener.name.NAME.`. */
 export const saslConfigs = {
   'sasl.enabled.mechanisms': listConfig({
     default: ['SCRAM-SHA-256', 'SCRAM-SHA-512'],

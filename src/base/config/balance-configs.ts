@@ -2,7 +2,7 @@
 
 import { booleanConfig, longConfig } from './definition.ts'
 
-/** A restart must not count as a dead node. */
+/** The lower bound keeps the controller from replacing a node that is merely restarting. */
 const REPLACE_AFTER_MS_MIN = 10_000
 
 export const balanceConfigs = {

@@ -1,4 +1,4 @@
-// The broker configs for consumer-protocol groups (KIP-848), apart from the defaults of their group configs.
+// The broker configs for consumer-protocol groups (KIP-848). The defaults of group configs are in `group-default-configs.ts`.
 
 import { enumConfig, intConfig, listConfig } from './definition.ts'
 

@@ -8,7 +8,7 @@ import { parseOffsetReset } from './offset-reset.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 
-/** A config whose default and bounds are broker configs. */
+/** Defines a group config whose default and bounds come from broker configs. */
 const bounded = (synonym: GroupDefaultName, min: number, documentation: string) =>
   intConfig({ default: groupDefaultConfigs[synonym].default, synonyms: [synonym], min, documentation })
 

@@ -12,7 +12,7 @@ import { topicConfigs } from './topic-configs.ts'
 
 const SOURCE = join(import.meta.dirname, '..', '..')
 
-/** Every value of these configs is satisfied, because they bound how much data may be lost and Chronik loses none. */
+/** These configs limit how much data may stay unflushed. Chronik fsyncs before it acknowledges, so no code needs to read them. */
 const ALWAYS_SATISFIED: ReadonlySet<string> = new Set(['flush.messages', 'flush.ms'])
 
 /** Returns the source text of the config module (`tables`) or of all other modules (`others`). */
@@ -46,7 +46,6 @@ function canBeSet(definition: AnyConfigDefinition): boolean {
 
 test('every config that can be set is read by the node', () => {
   const [tables, others] = [sources('tables'), sources('others')]
-  // The tables mention every name, so only a lookup in the effective configs counts as a read there.
   const isRead = (name: string) => others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
   // The defaults and bounds of group configs take effect through the group configs.
   const unread = (name: string) =>

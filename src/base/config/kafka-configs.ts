@@ -1,5 +1,5 @@
-// The Kafka broker configs that Chronik does not have, each with the reason that a user who sets it is shown, for example when
-// reusing a Kafka properties file. A test compares the names with Kafka's.
+// The Kafka broker configs that Chronik does not have, each with an explanation. The explanation is shown to users who set the
+// config, for example by reusing a Kafka properties file. A test compares the names with Kafka's.
 
 import { kafkaOnlySecurityConfigs } from './kafka-security-configs.ts'
 import { staticConfigDefinition } from './listener-configs.ts'

@@ -1,5 +1,5 @@
-// Kafka's security configs that Chronik does not have. Such a config is ignored only if that admits no client that Kafka would
-// reject: it either configures the broker as a client or describes what Chronik does anyway. Any other value fails startup.
+// Kafka's security configs that Chronik does not have. Chronik ignores such a config only if doing so cannot admit a client that
+// Kafka would reject, for example because the config concerns the broker's outgoing connections. Any other value fails startup.
 
 import { parseJaas } from './jaas.ts'
 import type { KafkaOnlyConfig } from './kafka-configs.ts'
@@ -12,7 +12,7 @@ const oneOf =
   (text: string): boolean =>
     harmless.includes(text)
 
-/** Kafka's login modules, and those of their options that only say how the broker authenticates to other brokers. */
+/** Maps each of Kafka's login modules to the options that are safe to ignore, because they only set the broker's own client credentials. */
 const JAAS_MODULES: ReadonlyMap<string, RegExp> = new Map([
   [`${SECURITY}.plain.PlainLoginModule`, /^(username|password)$/],
   [`${SECURITY}.scram.ScramLoginModule`, /^(username|password|tokenauth)$/],

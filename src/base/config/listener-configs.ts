@@ -16,7 +16,7 @@ const PER_LISTENER = new RegExp(
 )
 
 export interface ListenerConfigName {
-  /** Lower case, like `mechanism`. */
+  /** The listener name. Both `listener` and `mechanism` are lower case. */
   readonly listener: string
   readonly mechanism?: string
   readonly config: string
@@ -79,7 +79,7 @@ function overridesOf(texts: ConfigTexts, listener: string, mechanism?: string): 
     assert(parsed.ok, () => `${config} of listener ${listener} was not validated`)
     overrides[config] = parsed.value
   }
-  // The bearer token for one identity provider must not be sent to another.
+  // A listener with its own JWKS URL does not inherit the token file, which would leak the token to another identity provider.
   const hasOwnUrl = Object.hasOwn(overrides, JWKS_URL_CONFIG)
   const tokenFile = JWKS_ACCESS_CONFIGS.tokenFile
   if (hasOwnUrl && ownListenerConfigText(texts, listener, tokenFile) === undefined) {

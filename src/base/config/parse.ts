@@ -77,7 +77,7 @@ function parseInteger(text: string): Attempt {
   return { ok: true, value: Math.max(-LONG_MAX, Math.min(LONG_MAX, Number(exact))) }
 }
 
-/** Orders two valid values of an integer config exactly. As numbers, all values beyond 2^53 are equal. */
+/** Compares two valid integer config values as BigInts, because parsing clamps all values beyond 2^53 to the same number. */
 export function compareLongs(a: string, b: string): number {
   return Math.sign(Number(BigInt(a.trim()) - BigInt(b.trim())))
 }

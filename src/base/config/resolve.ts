@@ -154,7 +154,7 @@ function inheritingChain(
   const own = layers[owner]?.get(name)
   if (own !== undefined) chain.push({ name, value: own, source: ConfigSource[owner], scale: 1 })
   for (const synonym of definition.synonyms) chain.push(...brokerLayers(synonym, layers))
-  // Kafka shows the default under its last synonym (log.retention.hours=168).
+  // Kafka reports a default value under the name of the config's last synonym, such as log.retention.hours=168.
   const last = definition.synonyms.at(-1)
   const fallback = last && allBrokerConfigs[last.name]
   chain.push({
@@ -219,13 +219,13 @@ function valuesOf(
   for (const [name, definition] of Object.entries(table)) {
     const inForce = chainOf(name, definition)[0]
     assert(inForce !== undefined, () => `${name} has no value`)
-    // Every layer was validated on input, so a parse failure here is a bug. A value that was supported when it was set stays in
-    // effect, so the `honoured` check is skipped.
+    // Every value was validated when it was set, so a parse failure here is a bug. The check for unsupported values (`honoured`) is
+    // skipped, because a value that was once accepted must stay in effect.
     const parsed = parseConfig(name, definition, scaledText(inForce), { honoured: false })
     assert(parsed.ok, parsed.ok ? '' : parsed.message)
     values[name] = parsed.value
   }
-  // V8 stores an object built key by key as a hash table. The copy has a fixed shape, which is faster, and every request reads configs.
+  // Return a copy for speed: V8 stores an object built key by key as a slow hash table, but gives a spread copy a fixed shape.
   return { ...values }
 }
 

@@ -84,7 +84,7 @@ export const topicConfigs = {
       'deletion is durable.',
     refuse: (delayMs) => (delayMs <= 60_000 ? undefined : 'files of deleted segments are removed immediately'),
   }),
-  // Any value of the two flush configs is satisfied: they bound data loss, and every acknowledged record is fsynced.
+  // `flush.messages` and `flush.ms` accept any value, because Chronik fsyncs every record before acknowledging it.
   'flush.messages': longConfig({
     default: LONG_MAX,
     min: 1,

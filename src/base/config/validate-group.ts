@@ -1,4 +1,4 @@
-// Checks of a group's configs against their table, each other and the broker's bounds.
+// Validates a group's configs: each value by itself, their consistency with each other, and the broker's bounds.
 
 import type { BrokerConfigs } from './broker-configs.ts'
 import { type GroupConfigName, groupConfigs } from './group-configs.ts'

@@ -28,7 +28,7 @@ export interface MetricFamily extends LabelledMetricDefinition {
   readonly series: () => Iterable<MetricSeries | ScrapeYieldPoint>
 }
 
-/** Yielded instead of a series during a long scan, so that the caller can yield to the event loop, as it can between two series. */
+/** A scan of many series yields this value now and then, to give the caller a chance to return to the event loop. */
 export type ScrapeYieldPoint = undefined
 
 export interface MetricSeries {
@@ -83,8 +83,8 @@ export class Metrics {
   readonly #refreshes: (() => Promise<void>)[] = []
 
   /**
-   * Registers a callback that `refresh` runs, for values that are slow to obtain. It must settle promptly even if the disk or another
-   * node hangs, and must not reject.
+   * Registers a callback that updates slow-to-obtain values before a scrape (see `refresh`). The callback must never reject, and must
+   * resolve promptly even if the disk or another node hangs.
    */
   beforeReading(refresh: () => Promise<void>): void {
     this.#refreshes.push(refresh)

@@ -13,7 +13,7 @@ export class Backpressure {
     this.#options = options
   }
 
-  /** `queueing`: the client waits for its own earlier requests or for its quota, which is not measured here. */
+  /** Pauses the socket. Only `memory` pauses are timed; `queueing` means the client waits for its earlier requests or its quota. */
   pause(reason: 'memory' | 'queueing'): void {
     if (reason === 'memory') this.#throttledSinceMs ??= this.#options.clock.monotonicMs()
     if (this.#isPaused) return

@@ -26,7 +26,7 @@ function framed(body: Uint8Array): Uint8Array {
   return Buffer.concat([size, body])
 }
 
-/** The first 100 KB of a Produce request with `backupRecordSizes` of records, and the size of its frame. */
+/** Returns the first 100 KB of a Produce request with `recordBytes` of records, and the size of the whole frame. */
 function beginningOf(recordBytes: number): { start: Buffer; bytes: number } {
   const body = produceRequest('topic', new Uint8Array(recordBytes))
   const chunks = encodeRequest(APIS.Produce, 9, { correlationId: 1, clientId: 'c' }, body)
@@ -335,7 +335,7 @@ test('large requests are charged to the budget while they arrive, and wait for e
   const frame = Buffer.concat(encodeRequest(APIS.Produce, 9, header, request))
   const clients = await Promise.all(Array.from({ length: 6 }, () => rig.connect()))
   for (const client of clients) client.write(frame.subarray(0, 300_000))
-  // Two are admitted; the second crosses the limit.
+  // The budget admits two requests, because the request that crosses the limit is still admitted.
   const two = 2 * (frame.length - 4)
   while (rig.broker.stats().requestBytes < two) await pause(1)
   await pause(30)

@@ -18,7 +18,7 @@ import type { RequestBudget } from './request-budget.ts'
 import { RequestQueue } from './request-queue.ts'
 import { type InFlight, ResponseQueue } from './response-queue.ts'
 
-/** A client that sees an authentication error and the disconnect at once overlooks the error, and retries. */
+/** The delay before closing the connection. A client that gets the error and the disconnect together misses the error, and retries. */
 const FAILED_AUTHENTICATION_DELAY_MS = 500
 
 const BACKLOG_FULL =
@@ -37,7 +37,7 @@ export class ClientConnection {
   readonly #mute: ConnectionMute | undefined
   /** `closing`: buffered responses are being flushed, and nothing else happens. */
   #state: 'open' | 'closing' | 'closed' = 'open'
-  /** `finishing`: it closes once the in-flight requests have completed. */
+  /** Whether new requests may start. `finishing`: none may, and the connection closes once the in-flight ones have completed. */
   #intake: 'stopped' | 'serving' | 'finishing' = 'stopped'
   /** The request that must be accepted before the next one can start. */
   #unaccepted: InFlight | undefined
@@ -95,7 +95,7 @@ export class ClientConnection {
     return this.#responses.isEmpty && !this.#isMuted ? this.#lastActiveMs : undefined
   }
 
-  /** Monotonic: when the last bytes of an incomplete large frame arrived; undefined if there is none. */
+  /** Monotonic time at which bytes of an incomplete large frame last arrived; undefined if no large frame is arriving. */
   get arrivingSinceMs(): number | undefined {
     return this.#requests.isReceivingLargeFrame ? this.#lastActiveMs : undefined
   }
@@ -125,13 +125,13 @@ export class ClientConnection {
     return this.#state === 'open'
   }
 
-  /** A closed connection's backlog counts against quotas but is not throttled; the client's next connection is. */
+  /** True while the client is throttled. Requests left by a closed connection still count against quotas, but are not delayed. */
   get #isMuted(): boolean {
     return this.#mute?.isOn === true && this.#releaseBacklog === undefined
   }
 
   get #hasCapacity(): boolean {
-    // A throttled client may still finish a request that holds a reservation, so that it does not block other clients.
+    // A throttled client may still finish a request for which memory is reserved, because holding that memory would block other clients.
     if (this.#isMuted && !this.#requests.hasReservation) return false
     return this.#isOpen && this.#intake === 'serving' && this.#responses.hasCapacity
   }
@@ -152,7 +152,7 @@ export class ClientConnection {
 
   /** Starts the requests that may start, then pauses or resumes the socket. */
   readonly #pump = (): void => {
-    // A request that completes at once calls this again; the loop below continues instead.
+    // Ignore re-entrant calls from requests that complete synchronously: the running loop below starts the next request.
     if (this.#isPumping || this.#coalescer.isHolding) return
     this.#isPumping = true
     const requests = this.#requests
@@ -201,7 +201,7 @@ export class ClientConnection {
   #complete(request: InFlight, answer: ConnectionReply): void {
     if (this.#state === 'closed' || request.answer !== undefined) return
     if (request === this.#unaccepted) this.#unaccepted = undefined
-    // Earlier requests may still be in flight, but later ones must not start.
+    // The connection will close after the earlier responses are written, so start no later requests.
     if (answer.kind === 'close') this.#stopServing()
     if (answer.throttleMs > 0) this.#mute?.extend(answer.throttleMs)
     this.#responses.complete(request, answer)
@@ -243,7 +243,7 @@ export class ClientConnection {
     }
     this.#responses.onSocketClosed()
     this.#requests.retain(backlog)
-    // A long poll must not hold the backlog up. A Produce request keeps its place, so that records stay in order.
+    // Abandon in-flight requests, so that a long poll cannot delay the queued acks=0 requests. Produce requests stay, to keep record order.
     const abandoned = this.#responses.requests.filter(({ isProduce }) => !isProduce)
     for (const request of abandoned) this.#complete(request, NO_ANSWER)
     this.#pump()

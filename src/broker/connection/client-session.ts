@@ -48,7 +48,7 @@ export class ClientSession {
     }
   }
 
-  /** The SASL gate while the client may still have to (re-)authenticate; the plain dispatcher otherwise. */
+  /** The dispatcher for the next request. While the client may still have to (re-)authenticate, this is the SASL gate. */
   get dispatcher(): Pick<RequestDispatcher, 'admit' | 'examine'> {
     return this.#dispatcher
   }

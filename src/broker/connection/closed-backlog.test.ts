@@ -41,7 +41,7 @@ async function stalled(t: TestContext, options: RigOptions, ca?: Uint8Array) {
   const stored = async (): Promise<number> => {
     // Gives the close time to arrive. The result must not depend on this delay.
     await new Promise((resolve) => setTimeout(resolve, 30))
-    // A few at a time, so that requests still wait when the last bytes have been read.
+    // Commit only a few requests at a time, so that some are still queued when the socket's last bytes have been read.
     const isOver = (): boolean => {
       log.commit()
       return rig.broker.stats().connections === 0

@@ -8,9 +8,9 @@ import { readRequestHeader } from '../../protocol/headers.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { Reader } from '../../protocol/reader.ts'
 
-/** Per listener. Closed connections hold no file descriptor, so nothing else bounds how many there are. */
+/** Per listener, the memory limit for queued requests of closed connections, which the connection limits no longer cover. */
 export const BACKLOG_BYTES_MAX = 128 * 1024 * 1024
-/** A small frame is a view of the chunk that it arrived in, and keeps all of it alive. */
+/** Extra bytes charged per closed connection, because even a small frame keeps its whole socket read buffer in memory. */
 const CONNECTION_BYTES = 128 * 1024
 
 export function isUnacknowledgedProduce(frame: Uint8Array): boolean {

@@ -50,12 +50,11 @@ test('a client that keeps sending requests meant for another node is disconnecte
   let isOpen = true
   void client.closed.then(() => (isOpen = false))
   const now = t.mock.method(rig.env.clock, 'monotonicMs')
-  // Rounded, because sums of fractions are inexact.
   const atMs = Math.ceil(rig.env.clock.monotonicMs())
   for (const [afterMs, remains] of [
     [0, true],
     [1_500, true],
-    // The client had found the right node in between.
+    // After a pause this long the broker assumes that the client has found the right node.
     [5_000, true],
     [6_900, true],
     [8_800, true],
@@ -83,7 +82,7 @@ test('a consumer that keeps fetching from a follower gets the leader as its pref
     [1_500, -1],
     [2_499, -1],
     [2_500, 2],
-    // The client had found the right node in between.
+    // After a pause this long the broker assumes that the client has found the right node.
     [4_600, -1],
   ] as const) {
     now.mock.mockImplementation(() => atMs + afterMs)

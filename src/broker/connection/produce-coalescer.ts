@@ -1,22 +1,25 @@
-// Starts two or three produce requests of a streaming producer in one event loop turn, as a network card moderates its interrupts. They
-// then share the fsyncs, the frames between nodes and the consumers' fetches, which cost far more than their few small batches.
+// Briefly holds a producer's requests, so that two or three start in one event loop turn. They then share fsyncs, replication
+// messages and consumer fetches, which cost far more than their few small batches.
 //
-// Only a client that keeps sending without waiting for responses gains from this. Nothing in the protocol announces that, so the
-// connection tries it, and backs off exponentially when a request was held in vain.
+// This helps only a client that keeps sending without waiting for responses. The protocol does not reveal whether a client does, so
+// the connection tries holding requests, and backs off exponentially if no further request arrives.
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { isProduce } from './request-queue.ts'
 
-/** An idempotent producer has at most five requests in flight, and must be able to go on while a group commits. */
+/** An idempotent producer has at most five requests in flight. Fewer are held, so that it can keep sending while they commit. */
 const CLIENT_WINDOW = 5
 const GROUP_REQUESTS_MAX = 3
 const GROUP_BYTES_MAX = 64 << 10
-/** Requests that follow each other faster are driven by responses, not by `linger.ms`, and holding them would cost throughput. */
+/** Requests that arrive closer together than this are paced by responses, not by `linger.ms`, so holding them would cost throughput. */
 const SPACING_MS_MIN = 1
-/** Each worthwhile group earns one credit, up to this limit. */
+/**
+ * The cap on credit. Holding requests earns one credit when it helps and costs credit when it does not; below zero, coalescing backs
+ * off.
+ */
 const CREDIT_MAX = 24
 const LONE_REQUEST_COST = 3
-/** How many keyed produce requests go by before the next attempt to coalesce. */
+/** The minimum number of multi-partition produce requests to let through before trying to coalesce again. */
 const BACKOFF_MIN = 32
 const BACKOFF_MAX = 4096
 

@@ -54,12 +54,12 @@ export class RequestBudget {
     return this.#hugeBytes + bytes <= this.#bytesMax * HUGE_SHARE
   }
 
-  /** Another huge request would have to wait. */
+  /** True if huge requests hold at least half of their share of the budget, so that another one may have to wait. */
   get hugeShareTaken(): boolean {
     return this.#hugeBytes >= (this.#bytesMax * HUGE_SHARE) / 2
   }
 
-  /** Each request must be charged and released in one piece, because its size decides whether it counts as huge. */
+  /** Charges a request to the budget. Pass its full size here and to `refund`, because the size decides whether it counts as huge. */
   take(bytes: number): void {
     this.#bytes += bytes
     if (bytes >= HUGE_BYTES_MIN) this.#hugeBytes += bytes

@@ -13,7 +13,7 @@ const LARGE_BYTES_MIN = 32 * 1024
 interface Reservation {
   readonly budget: RequestBudget
   readonly bytes: number
-  /** Undefined while it is arriving. */
+  /** Undefined until the frame has fully arrived. */
   frame: Uint8Array | undefined
 }
 
@@ -57,7 +57,10 @@ export class RequestQueue {
     return this.#reservation !== undefined && this.#reservation.frame === undefined
   }
 
-  /** A buffer for the socket to read into. It cannot be freed at once, so a client that may be sending garbage gets none. */
+  /**
+   * Returns the frame's buffer for the socket to read into directly. Lent buffers cannot be freed promptly, so a client gets one only
+   * after it has sent a valid large request.
+   */
   lendBuffer(bytesMin: number): Uint8Array | undefined {
     return this.#isTrusted ? this.#splitter.lendFrameBuffer(bytesMin) : undefined
   }
@@ -91,7 +94,7 @@ export class RequestQueue {
     return true
   }
 
-  /** If a budget is what holds the queue up, calls `resume` once it may have space. */
+  /** If the queue is blocked by a memory budget, calls `resume` once that budget may have space. */
   awaitBudget(resume: () => void): void {
     const { small } = this.#budgets
     const { next } = this
@@ -118,7 +121,7 @@ export class RequestQueue {
     const reservation = this.#reservation
     if (reservation?.frame === frame) {
       this.#reservation = undefined
-      // Safe before validation, because an invalid request closes the connection.
+      // The client can be trusted before this request is validated, because an invalid request closes the connection anyway.
       this.#isTrusted = true
       return reservation.budget
     }

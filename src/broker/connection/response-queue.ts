@@ -54,7 +54,7 @@ export class ResponseQueue {
     )
   }
 
-  /** `budget` has been charged with the frame. */
+  /** Tracks a request that is starting. The caller must already have charged the frame to `budget`. */
   add(frame: Uint8Array, budget: RequestBudget): InFlight {
     const request: InFlight = {
       requestBytes: frame.length,
@@ -68,7 +68,7 @@ export class ResponseQueue {
     return request
   }
 
-  /** The refund may start requests of any connection, this one included. */
+  /** Stores the response and refunds the request's memory. The refund may synchronously start requests on any connection, even this one. */
   complete(request: InFlight, answer: ConnectionReply): void {
     request.answer = answer
     request.counted?.answered()
@@ -77,7 +77,7 @@ export class ResponseQueue {
     request.budget.refund(request.requestBytes)
   }
 
-  /** Writes the responses that no earlier request holds up. `close`: the next one closes the connection instead. */
+  /** Writes the completed responses in request order. Returns `close` on reaching a request whose result is to close the connection. */
   flush(nowMs: number): 'open' | 'close' {
     while (!this.isEmpty) {
       const { answer, counted } = this.#requests[0]!

@@ -5,7 +5,7 @@ import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import type { Partition, ProgressListener } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
-/** The name is empty from Fetch v13 on, and the id is zero before. */
+/** Identifies a topic by id from Fetch v13 on (the name is then empty), and by name in earlier versions (the id is then zero). */
 export interface TopicRef {
   readonly topic: string
   readonly topicId: string
@@ -33,7 +33,7 @@ export class FetchEntry implements ProgressListener {
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
 
-  // Written by the FetchSet.
+  // `FetchSet` writes the following fields.
   /** Entries are read in ascending order of rank. */
   rank = 0
   /** True while this entry is in the set's pending list. */
@@ -43,7 +43,7 @@ export class FetchEntry implements ProgressListener {
   /** True if the consumer removed the partition from the session. The Java consumer usually adds it back in its next request. */
   isForgotten = false
 
-  // Written by the active fetch.
+  // The fetch request in progress writes the following fields.
   /** Undefined between requests, and until the entry is read. */
   answer: PartitionFetchResult | undefined
   /** The bytes that this entry contributes to the request's `minBytes`. */
@@ -96,7 +96,8 @@ export class FetchEntry implements ProgressListener {
   isCaughtUp(readCommitted: boolean): boolean {
     const { answer } = this
     if (this.hasChanged || answer === undefined || needsImmediateResponse(answer)) return false
-    // A failed load of the producer state wakes no listener, and only a read retries it.
+    // A negative last stable offset means the producer state is not loaded. Keep reading the entry, because only a read retries a
+    // failed load.
     if (answer.lastStableOffset < 0) return false
     return answer.records === undefined && !this.hasMoreAfter(answer, readCommitted)
   }
@@ -118,7 +119,7 @@ export class FetchEntry implements ProgressListener {
     )
   }
 
-  /** An error response has offsets of -1, so the partition is sent again once the error clears. */
+  /** Records the offsets sent to the consumer. After an error they are -1, so the partition is sent again once the error clears. */
   markSent(answer: PartitionFetchResult): void {
     this.#sentHighWatermark = answer.highWatermark
     this.#sentLastStableOffset = answer.lastStableOffset

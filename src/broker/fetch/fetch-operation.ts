@@ -56,7 +56,7 @@ export class FetchOperation implements ActiveFetch {
     this.#reader = new FetchReader(set, limits, source, this.#finish)
   }
 
-  /** The set belongs to this operation only while it is `running`. */
+  /** The operation may use its `FetchSet` only while the state is `running`. */
   get state(): 'running' | 'ended' | 'superseded' {
     return this.#state
   }
@@ -93,7 +93,7 @@ export class FetchOperation implements ActiveFetch {
   onChanged(entry: FetchEntry): void {
     if (this.#waiting === undefined) return
     this.#changed.push(entry)
-    // One probe covers all partitions that commit in this turn.
+    // Defer the check for new data, so that one check covers all partitions that commit in this event loop turn.
     this.#probeTimer ??= this.#services.env.timers.soon(() => this.#probe())
   }
 
@@ -101,7 +101,8 @@ export class FetchOperation implements ActiveFetch {
     this.#set.subscribe()
     await reading
     const remote = this.#reader.remote
-    // Cached remote records arrive within this turn. A consumer that always has enough from other partitions must get them too.
+    // Yield once, so that cached tiered storage reads can complete. Otherwise a consumer that always has enough local data would
+    // never get them.
     if (remote !== undefined) {
       await new Promise<void>((resolve) => void this.#services.env.timers.soon(resolve))
     }
@@ -165,7 +166,7 @@ export class FetchOperation implements ActiveFetch {
   #endsWait(entry: FetchEntry, finder: EntryPartitionFinder): boolean {
     if (this.#reader.remote?.answerOf(entry) !== undefined) return false
     const { minBytes, readCommitted } = this.#limits
-    // With the default `minBytes`, any record is enough, and need not be read twice.
+    // With the default `minBytes` any new record ends the wait, so skip the read that would measure the available bytes.
     const known = entry.partition
     const end = readCommitted ? known?.stable.readableEnd : known?.log.highWatermark
     if (minBytes <= 1 && end !== undefined && end > entry.fetchOffset) return true
@@ -174,7 +175,7 @@ export class FetchOperation implements ActiveFetch {
     this.#set.beginRead(entry, partition)
     entry.answer = undefined
     const answer = this.#reader.read(partition, entry, entry.maxBytes, true)
-    // The read needs the disk, so there is new data. The final read repeats this one and reports any failure.
+    // A read that goes to disk implies new data, so end the wait. Discard its result: `#finish` reads again and reports any failure.
     if (answer instanceof Promise) {
       answer.then(releaseRecords, () => undefined)
       return true

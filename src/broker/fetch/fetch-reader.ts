@@ -25,7 +25,7 @@ export interface EntryPartitionFinder {
 export interface FetchSource {
   /** Undefined if only leaders serve this consumer. */
   readonly selector?: ReplicaSelector | undefined
-  /** Invalidates the set after a change that its partitions do not report. */
+  /** Marks all entries for rereading if something changed that partitions do not signal, such as the metadata or the consumer's rack. */
   revalidate(): void
   /** Returns an object that looks up and authorizes partitions. It is valid until the caller yields. */
   finder(): EntryPartitionFinder
@@ -106,7 +106,7 @@ export class FetchReader {
         if (reading !== undefined) inFlight.push(reading)
       }
     } catch (error) {
-      // A read in flight may fail too, and must not be left without a handler.
+      // Await this error together with the in-flight reads. Throwing here would leave their rejections unhandled.
       inFlight.push(Promise.reject(error))
     }
     return inFlight.length === 0 ? undefined : this.#resumeAfter(inFlight, next, budget)

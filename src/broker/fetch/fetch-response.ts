@@ -107,12 +107,12 @@ export class FetchResponseBuilder {
     const isRedirect = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (context.version < CURRENT_LEADER_SINCE) {
       if (!isRedirect || !context.isMisrouted()) return data
-      // After leadership has moved back and forth, librdkafka may treat this follower as its preferred read replica, which Kafka
-      // would allow. It then stays for five minutes unless it is given another preferred replica.
+      // Name the leader as the preferred read replica. After leader changes, librdkafka may take this follower for its preferred
+      // replica, and would keep fetching from it for five minutes unless given another.
       return { ...data, preferredReadReplica: leaders.findOther(entry).leaderId }
     }
     if (isRedirect) return { ...data, currentLeader: leaders.findOther(entry) }
-    // This node may still be the leader, in another epoch.
+    // For FENCED_LEADER_EPOCH the leader hint may name this node, because it may still be the leader in a newer epoch.
     if (data.errorCode !== ErrorCode.FENCED_LEADER_EPOCH) return data
     return { ...data, currentLeader: leaders.find(entry) }
   }

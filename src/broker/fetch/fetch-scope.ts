@@ -4,7 +4,10 @@
 import type { Clock } from '../../env/env.ts'
 import type { Requester } from '../../security/authorizer.ts'
 
-/** The choice of a replica depends on the ISR and on the health of nodes, whose changes no partition reports. */
+/**
+ * How often a rack-aware consumer's read replica is selected again. A timer is needed because ISR and node health changes raise no
+ * event.
+ */
 export const RESELECT_MS = 250
 
 export interface FetchConsumer extends Requester {

@@ -77,7 +77,7 @@ export class FetchSessions {
       if (session !== undefined) this.#remove(session)
       const state = sessionEpoch === FINAL_EPOCH ? 'sessionless' : 'new'
       const context = uncached(state, usesTopicIds, request.topics)
-      // Decide before reading, because a session's response may defer partitions to its next request.
+      // Check for cache space before reading, because only a fetch with a session may defer partitions to its next request.
       if (state === 'new' && !this.#makeSpaceFor(context.set)) context.state = 'sessionless'
       return context
     }

@@ -12,7 +12,7 @@ const INSERTION_SORT_MAX = 32
 
 /** The request that is reading a set. */
 export interface ActiveFetch {
-  /** Called from within the log, so it must not read. */
+  /** Called synchronously by the log when a partition changes, so the implementation must not read from the log. */
   onChanged(entry: FetchEntry): void
   /** Called when the session's next request arrives. The fetch must detach before returning. */
   supersede(): void
@@ -141,7 +141,7 @@ export class FetchSet {
     if (this.#isSubscribed) entry.subscribe()
   }
 
-  /** Call before the fetch yields. A sessionless fetch that completes at once never subscribes. */
+  /** Subscribes to changes of all partitions. Call this before the fetch awaits anything, so that no change is missed. */
   subscribe(): void {
     if (this.#isSubscribed) return
     this.#isSubscribed = true
@@ -156,7 +156,7 @@ export class FetchSet {
     if (this.#isRetained) this.invalidate()
   }
 
-  /** The set belongs to a session from now on, and outlives its fetch. */
+  /** Marks the set as owned by a session, so that it is kept after the current fetch ends. */
   retain(): void {
     this.#isRetained = true
   }

@@ -49,7 +49,7 @@ export class ReplicaSelector {
     }
     const preferredReplica = this.#isNearby ? undefined : this.#select(partition, request)
     if (preferredReplica === undefined) return partition.fetch(request)
-    // The leader validates the consumer's position and epochs, and reads nothing.
+    // Do a zero-byte fetch to validate the consumer's offset and epochs before redirecting it.
     const answer = partition.fetch({ ...request, maxBytes: 0, minOneBatch: false })
     if (answer instanceof Promise) return answer
     if (answer.error !== ErrorCode.NONE || answer.diverging !== undefined) return answer

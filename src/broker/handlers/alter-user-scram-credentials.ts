@@ -53,7 +53,7 @@ function changeOf(upsertion: Request['upsertions'][number]): UserChange {
     return { user, mechanism: number, credential: credentialText({ iterations, salt, ...keys }) }
   }
   const mechanism = scramMechanismOf(number)
-  // The controller rejects an unknown mechanism by its number.
+  // No keys can be derived for an unknown mechanism, so send empty ones and let the controller reject the change.
   const unknown = { iterations, salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
   const credential = mechanism === undefined ? unknown : credentialOf(mechanism, saltedPassword, { salt, iterations })
   return { user, mechanism: number, credential: credentialText(credential) }

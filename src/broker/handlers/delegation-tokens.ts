@@ -28,7 +28,7 @@ const CHANGES = {
   ended: ['token.expire', 'delegation token expired'],
 } as const
 
-/** The responses of these APIs have no error message, so the audit record gives the reason. A token's id is no secret; its HMAC is. */
+/** Audits a token change, with the reason for a failure because the response carries none. Logs the token id, never the secret HMAC. */
 export function logTokenChange(
   { env }: Pick<Services, 'env'>,
   context: RequestContext,

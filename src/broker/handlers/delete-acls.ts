@@ -24,7 +24,7 @@ export class DeleteAclsHandler extends BrokerHandler<Request, Response> {
     const { controller } = this.services
     const filters = request.filters.map(aclFilterOf)
     const results = await controller.deleteAccessRules(filters)
-    // After a timeout only the filter is known, not the ACLs that it matched.
+    // If a deletion failed or timed out, the matching ACLs are unknown, so audit the filter instead.
     const asked = results.flatMap(({ errorCode, rules }, i) => {
       const texts = errorCode === ErrorCode.NONE ? rules.map(formatAclBinding) : [JSON.stringify(filters[i])]
       return texts.map((text) => [text, errorCode] as const)

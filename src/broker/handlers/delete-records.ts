@@ -44,7 +44,8 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
         }),
       ),
     }))
-    // A deletion continues after the client's timeout, and is audited when it ends. Exceptions are reported on the response path.
+    // Audit the deletions when they end, which may be after the request has timed out. Exceptions are ignored here; the response
+    // reports them.
     void Promise.allSettled(deletions).then((ends) => {
       const changes = ends.flatMap((end) => (end.status === 'fulfilled' ? end.value.changes : []))
       logChange(this.services, context, 'recordsDeleted', changes)

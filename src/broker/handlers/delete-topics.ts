@@ -73,8 +73,8 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
   }
 
   /**
-   * Returns the error result if the deletion is not allowed. It reveals the topic's name only to a client with Describe on it. An id
-   * that is unknown here is rejected here: the controller may know it by then, and does not check ACLs.
+   * Returns an error result if the deletion is not allowed; only a client with Describe on the topic is told its name. A topic id
+   * unknown to this node is rejected, because the controller checks no ACLs and might know the id.
    */
   #refusalOf(context: RequestContext, key: TopicKey): DeleteTopicResult | undefined {
     const { authorizer } = this.services

@@ -19,7 +19,10 @@ import { PartitionFinder } from './find-partition.ts'
 type Request = RequestOf<typeof fetch>
 
 const READ_COMMITTED = 1
-/** Responses of this size fit in the read buffer pool. Applies only to sessions, which rotate their partitions so that none starves. */
+/**
+ * The target size of a session's response, chosen to fit the read buffer pool. Sessionless fetches have no target, because they do
+ * not rotate their partitions and the last ones would starve.
+ */
 const SESSION_TARGET_BYTES = 8 * 1024 * 1024
 
 export class FetchHandler extends BrokerHandler<Request, FetchResponse> {

@@ -89,11 +89,11 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
     const { controller } = this.services
     const hasLevel = (): boolean => levelOf(controller.image) >= Level.TRANSACTIONS
     if (hasLevel()) return undefined
-    // The error is fatal for the client, so it must not be based on stale metadata.
+    // Catch up on metadata before rejecting, because the error is fatal for the client and the feature level may just have been raised.
     const { errorCode } = await controller.catchUp()
     if (hasLevel()) return undefined
     if (errorCode !== ErrorCode.NONE) return refused(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, null)
-    // Log it too, because not every client shows the error message.
+    // Log the rejection, because not every client shows the error message.
     this.#quietLog.warn('a transactional producer was refused: the feature level is too low', {
       client: context.clientHost,
       clientId: context.clientId,

@@ -178,7 +178,7 @@ export class GroupOffsets {
       if (!this.#mayUse(context, AclOperation.describe, topic)) {
         return ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }
-      // Without the restored offset a member would start at the wrong position. This error makes it retry.
+      // While the topic is being restored, return a retriable error, or the consumer would start before its committed offset is restored.
       const isTold = context.version >= UNSTABLE_SINCE && this.#isRestoring(context, topic)
       return isTold ? ErrorCode.UNSTABLE_OFFSET_COMMIT : undefined
     }
@@ -225,7 +225,7 @@ export class GroupOffsets {
     return authorizer.allows(context, AclOperation.describe, AclResource.group, groupId)
   }
 
-  /** An unknown topic id passes, because the coordinator reports that error. */
+  /** Whether the client may use the topic. Returns true for an unknown topic id, so that the coordinator reports it as unknown. */
   #mayUse(context: RequestContext, operation: AclOperation, topic: TopicName): boolean {
     const { authorizer } = this.#services
     const name = this.#nameOf(context, topic)

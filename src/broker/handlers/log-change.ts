@@ -46,7 +46,7 @@ export function logChange(
   asked: readonly AuditedItem[],
   fields: Readonly<Record<string, string | boolean>> = {},
 ): void {
-  // A node makes changes only for callers of its HTTP API, and logs them there under the caller's name.
+  // Skip requests from nodes: they act for HTTP API callers, and the HTTP API audits those changes under the caller's name.
   if (isNodePrincipal(actor.principal)) return
   const [action, message, name] = CHANGES[change]
   for (const [outcome, code] of OUTCOMES) {
@@ -98,7 +98,7 @@ export function logConfigChange(
   logChange(services, actor, 'configsAltered', asked)
 }
 
-/** `topic orders: retention.ms=5000 cleanup.policy=`. */
+/** Formats a config change for the audit log, such as `topic orders: retention.ms=5000 cleanup.policy=`. */
 function configsText({ resourceType, resourceName, configs }: ConfigsAsked): string {
   const said = configs.map(({ name, value, configOperation = 0 }) => {
     const text = value === null || configOperation === DELETE ? '' : auditedConfigValue(name, value)

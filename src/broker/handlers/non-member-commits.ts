@@ -1,6 +1,6 @@
-// An offset reset is an OffsetCommit from outside the group. A consumer that assigns its partitions manually sends the same request, every
-// few seconds and for ever. So a commit is left out of the audit log only if it is what such a consumer sends: it continues a run of
-// commits on one connection, and only advances offsets that this run has committed before.
+// Decides which OffsetCommit requests from non-members are audited as offset resets. Consumers with manually assigned partitions send
+// the same request every few seconds, which would flood the audit log. So a commit is not audited if it continues a run of commits on
+// one connection and only advances offsets that the run has already committed.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'

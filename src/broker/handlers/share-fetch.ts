@@ -153,8 +153,8 @@ function callerOf(services: Services, context: RequestContext, { groupId }: Memb
     principal: principalText(context.principal),
     access: ({ topicId, partition: index }) => {
       if (topicId === ZERO_UUID) return ErrorCode.UNKNOWN_TOPIC_ID
-      // The group's ACL may be revoked during a long poll. Clients expect only this code for a partition; their next request fails as
-      // a whole.
+      // Recheck the group ACL, which may be revoked during a long poll. The error is TOPIC_AUTHORIZATION_FAILED, because clients
+      // expect no group error for a partition; their next request fails as a whole.
       const isRevoked =
         services.controller.image.accessRules !== accessRules &&
         !services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)

@@ -56,7 +56,7 @@ export class TxnOffsetCommitHandler extends BrokerHandler<TxnOffsetCommitRequest
         if (name === undefined || mayCommit(name)) return undefined
         return offsetCommitErrorResponse({ topics: [topic] }, ErrorCode.TOPIC_AUTHORIZATION_FAILED).topics[0]
       },
-      // The coordinator checks a topic that is not in this node's metadata yet.
+      // If a topic id is not in this node's metadata yet, pass `mayCommit` so that the coordinator checks its ACL later.
       act: (allowed) => this.#commit(context, { ...request, topics: allowed }, hasUnknownIds ? { mayCommit } : {}),
     })
     return { topics }

@@ -1,5 +1,5 @@
-// Clients request metadata just as a leader dies. A client that is told there is no leader backs off for 100 ms or more, far longer
-// than an election takes. So the response waits for the election, if one is possible.
+// Delays a Metadata response while a leader is being elected, provided that the election can succeed. Clients request metadata as
+// soon as a leader dies, and if told that there is none they back off for 100 ms or more, far longer than an election takes.
 
 import { VoterSet } from '../../base/voter-set.ts'
 import { membershipOf } from '../../controller/reassignment/membership.ts'

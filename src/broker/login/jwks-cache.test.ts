@@ -120,7 +120,6 @@ test('without a usable JWKS response, the cached keys stay in use and the log sa
   const { simulation, keys, provider, asked, server, lines, logIn, token, pass } = world({
     'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000',
   })
-  // The token cannot be verified yet.
   server.answer = () => answerOf('', 503)
   assert.equal(await simulation.settle(logIn(token())), 'comes again')
   server.answer = () => answerOf(provider.published)

@@ -118,7 +118,7 @@ export class JwksCache {
       const isKnown = error instanceof DiskError || error instanceof NetError
       if (!isKnown && !(error instanceof SyntaxError)) throw error
       this.#failures++
-      // The query or fragment may hold a secret.
+      // Strip the URL's query and fragment before logging it, because they may contain a secret.
       const from = url.replace(/[?#].*$/, '')
       const setting = 'sasl.oauthbearer.jwks.endpoint.url'
       this.#quietLog.warn(UNREAD, { setting, from, reason: error.message })
@@ -131,7 +131,7 @@ export class JwksCache {
       url,
       headers: { accept: 'application/jwk-set+json, application/json', ...(await this.#authorization()) },
       ...(await this.#authorities()),
-      // Plain HTTP is allowed only for localhost, and a proxy could substitute its own keys.
+      // Use a proxy only with HTTPS. Over plain HTTP, which is allowed only for localhost, a proxy could substitute its own keys.
       usesProxy: /^https:/i.test(url) && this.#configs()['chronik.sasl.oauthbearer.jwks.endpoint.proxy.enable'],
       timeoutMs: RESPONSE_MS_MAX,
       bytesMax: RESPONSE_BYTES_MAX,
@@ -141,7 +141,7 @@ export class JwksCache {
     throw new SyntaxError(`it responded with status ${status}${todo}`)
   }
 
-  /** Read for each request, since Kubernetes rotates the tokens of service accounts. */
+  /** Builds the Authorization header. The token file is read for each request, because Kubernetes rotates service account tokens. */
   async #authorization(): Promise<{ readonly authorization?: string }> {
     const path = this.#configs()['chronik.sasl.oauthbearer.jwks.endpoint.token.file']
     if (path === '') return {}

@@ -121,7 +121,6 @@ test('other requests are not served before authentication, nor SASL requests on 
     const version = APIS[early].maxVersion
     const versions = await client.send(APIS.ApiVersions, 3, { clientSoftwareName: 'a', clientSoftwareVersion: '1' })
     assert.ok(versions.apiKeys.some(({ apiKey }) => apiKey === APIS.SaslHandshake.key))
-    // The request body is not even parsed.
     client.write(Buffer.from([0, 0, 0, 12, 0, APIS[early].key, 0, version, 0, 0, 0, 1, 255, 255, 0, 0]))
     await client.closed
   }

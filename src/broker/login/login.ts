@@ -106,7 +106,7 @@ export class Login {
   /** True once the session's lifetime has ended. */
   get isExpired(): boolean {
     if (this.#options.env.clock.monotonicMs() >= this.#expiresMs) return true
-    // A delegation token may be expired early.
+    // A delegation token can be expired or deleted before the session's lifetime ends, so check that it is still valid.
     return this.#principal?.isByToken === true && !this.#isCredentialValid()
   }
 
@@ -176,7 +176,7 @@ export class Login {
     this.#mechanism = state.mechanism
     const isByToken = step.isByToken === true ? { isByToken: true as const } : {}
     this.#principal = { type: 'User', name: step.user, ...isByToken }
-    // Clients measure the session lifetime from the response.
+    // Count the session lifetime from now, not from the request, because clients count it from the response.
     this.#expiresMs = this.#options.env.clock.monotonicMs() + (lifetimeMs ?? Infinity)
     this.#isCredentialValid = step.counts ?? (() => true)
     this.#options.onDone(this.#principal)
@@ -258,8 +258,8 @@ export class Login {
       nonce: Buffer.from(env.random.bytes(NONCE_BYTES)).toString('base64url'),
       credentialOf: ({ user, isToken }) => {
         if (!isToken) this.#claim(user)
-        // Compute the decoy for existing users too, so that response time does not reveal which users exist. A token id gets a
-        // different decoy, so that sending a user name as a token id does not reveal this through the salt.
+        // Always compute the decoy credential, so that timing does not reveal which users exist. The `\0` prefix gives token ids
+        // their own decoys; otherwise comparing the salts for one name as user and as token id would reveal whether that user exists.
         const decoy = decoyCredentialFor(users(), mechanism, isToken ? `\0${user}` : user)
         const known = isToken ? tokenSecrets.credentialOf(mechanism, user) : users().users.get(user)?.get(mechanism)
         return known ?? decoy

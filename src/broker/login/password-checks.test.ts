@@ -41,7 +41,6 @@ test('a client that tries many passwords neither delays nor locks out other clie
   const checks = new PasswordChecks({ clock, random, timers }, () => known)
   for (let i = 0; i < 1_100; i++) void checks.check({ user: 'alice', password: `${i}` }, 'there')
   const verdict = checks.check({ user: 'alice', password: 'a' }, 'here')
-  // One check of the other client runs first.
   for (let i = 0; i < 2; i++) timers.fireNext()
   assert.equal(typeof (await verdict), 'object')
 })

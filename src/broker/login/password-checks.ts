@@ -109,7 +109,7 @@ export class PasswordChecks {
     })
   }
 
-  /** Accepts all waiters whose password is now cached. After a restart, all clients of a user connect at once. */
+  /** Accepts all queued logins whose password is now cached, so that a user's many clients need only one check after a restart. */
   #acceptCachedWaiters(): void {
     this.#waiting.filter((one) => {
       const known = this.#cachedCredential(one)

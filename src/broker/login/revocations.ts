@@ -56,7 +56,7 @@ export class RevokedSessionCloser {
       connections: ended.length,
     })
     for (const connection of ended) connection.finish()
-    // These connections may be waiting in a long poll.
+    // End long polls now, so that the in-flight requests of these connections can complete before they are closed.
     this.#longPolls.expire()
     this.#env.timers.after(FINISH_MS_MAX, () => {
       for (const connection of ended) connection.close()

@@ -14,7 +14,10 @@ import type {
 const VERIFIED_TOKENS_MAX = 10_000
 /** Tokens with a longer user name are verified each time, so that the cache is bounded in bytes. */
 const CACHED_NAME_MAX = 256
-/** A token stays queued after its connection closes, so connection limits do not bound the queue. */
+/**
+ * The memory limit for queued tokens. Connection limits do not bound the queue, because a token stays in it after its connection
+ * closes.
+ */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
 /** The estimated memory of a queued authentication, excluding its token. */
 const LOGIN_BYTES = 4 * 1024
@@ -52,7 +55,7 @@ export class TokenVerifier {
     this.#waitingBytes += bytes
     await new Promise<void>((resolve) => this.#limiter.run(resolve))
     try {
-      // Another connection may have presented it meanwhile.
+      // Check the cache again, because another connection may have had the same token verified while this one waited.
       return this.#cached(id) ?? (await this.#verifyAndCache(id, token, rules))
     } finally {
       this.#waitingBytes -= bytes

@@ -1,11 +1,11 @@
-// A partition that is being reassigned rejects appends for a few commits while it changes its voters or leader. A rejected producer
-// backs off for 100 ms or more, so its batch waits here instead, and is then appended or rejected with the new leader (KIP-951). Each
-// partition has its own queue, so a request's other partitions are appended at once and a producer's batches keep their order.
+// Briefly queues produce batches while a reassignment changes a partition's voters or leader, because a rejected producer would back
+// off for 100 ms or more. Each batch is then appended, or rejected with a hint of the new leader (KIP-951). Each partition has its
+// own queue, so a request's other partitions are appended at once and a producer's batches keep their order.
 
 import type { Partition } from '../../partition/partition.ts'
 import type { Services } from '../services.ts'
 
-/** Short because a connection's responses are sent in order, so a held batch delays those of other partitions. */
+/** The longest time that a batch is held. It is short because responses are sent in order, so a held batch delays later ones. */
 export const HOLD_MS_MAX = 100
 /** After a hold times out, batches are not held for this long, because the partition may have lost its majority. */
 const REFUSE_MS = 5_000
@@ -51,7 +51,7 @@ export class ProduceHolds {
         }
       }
     }
-    // An observer is called within a step of the log, and must not append to it.
+    // Release the batches in a microtask, because the log calls observers in the middle of an update, when appending is not allowed.
     const stopObserving = partition.log.observe({
       onRoleChanged: () => void Promise.resolve().then(() => isPaused(partition) || release()),
       onClosed: () => void Promise.resolve().then(release),

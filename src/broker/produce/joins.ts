@@ -1,5 +1,5 @@
-// The joins that a transactional Produce request needs before its batches are appended: a transaction's first batch in a partition
-// waits until the coordinator has added the partition (transaction version 2) or verified that the client did (version 1).
+// Adds ("joins") partitions to a transaction before a Produce request's batches are appended. A transaction's first batch in a
+// partition waits until the coordinator has added the partition (transaction version 2) or verified that the client did (version 1).
 
 import type { Partition } from '../../partition/partition.ts'
 import type { TransactionJoinOutcome } from '../../partition/produce.ts'
@@ -7,7 +7,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import type { TransactionJoinPort } from '../../replicated-log/transaction-ports.ts'
 
-/** From this Produce version on, a partition joins with its first batch (KIP-890). */
+/** From this Produce version on, a partition is added to the transaction implicitly by its first batch (KIP-890). */
 export const IMPLICIT_JOIN_SINCE = 12
 const ABORTABLE_SINCE = 11
 
@@ -37,7 +37,7 @@ export class ProduceTransactionJoins {
     this.#version = request.version
   }
 
-  /** Resolves when the coordinator has responded for every partition. Undefined if no join was needed. */
+  /** Resolves when the coordinator has responded for every partition. Undefined if the coordinator was not called. */
   get answered(): Promise<unknown> | undefined {
     return this.#answers.length === 0 ? undefined : Promise.all(this.#answers)
   }

@@ -10,7 +10,7 @@ import type { ProduceEntry } from './produce-entry.ts'
 import type { ProducePreparation, ProduceOperation } from './produce-operation.ts'
 import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 
-/** Restored batches belong to no live transaction. */
+/** Whether the batch is part of a live transaction. Batches written by a restore never are. */
 export const isTransactional = ({ isRestore, records }: ProduceEntry): boolean =>
   !isRestore && isTransactionalBatch(records)
 

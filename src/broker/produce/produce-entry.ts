@@ -52,7 +52,7 @@ export class ProduceEntry {
   /** Only sent to a restore. */
   logEnd?: number
 
-  /** Takes the records out of `data`, which the dispatcher keeps until the response. */
+  /** Moves the records out of `data`, so that the dispatcher's reference to `data` does not keep them in memory until the response. */
   constructor({ name, topicId }: TopicData, data: { -readonly [K in keyof PartitionData]: PartitionData[K] }) {
     this.topic = name
     this.topicId = topicId
@@ -89,13 +89,13 @@ export function resolveTargets(services: Services, context: RequestContext, topi
       const target = finder.find(batch)
       batch.target = target
       if (typeof target === 'number') continue
-      // A link deletes the ACLs that its ledger lists, so writing to the ledger needs the same permission as deleting ACLs.
+      // Writing to the link ledger topic needs Alter on the cluster, as deleting ACLs does, because a link deletes the ACLs listed there.
       if (target.topic === LINK_LEDGER_TOPIC && !allowsOnCluster(services.authorizer, context, AclOperation.alter)) {
         batch.target = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }
       isInternal ??= services.controller.image.topicsById.get(target.topicId)?.isInternal === true
       if (!isInternal) continue
-      // A record in the registry's topic would bypass the ACLs of subjects, and could give an id to a second schema.
+      // Only a restore may write to the schemas topic, because direct writes would bypass subject ACLs and could reuse a schema id.
       const isAllowed = target.topic === SCHEMAS_TOPIC ? batch.isRestore : context.clientId === ADMIN_CLIENT_ID
       if (!isAllowed) batch.target = ErrorCode.INVALID_TOPIC_EXCEPTION
     }

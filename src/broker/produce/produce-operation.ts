@@ -29,11 +29,11 @@ type Response = ResponseInputOf<typeof produce>
 export interface ProduceServices {
   readonly services: Services
   readonly holds: ProduceHolds
-  /** Calls `respond` once the log has ended its step. */
+  /** Calls the operation's `respond` in a microtask, after the log has finished its current update. */
   readonly respondSoon: (operation: ProduceOperation) => void
 }
 
-/** The results of the transaction joins and schema id checks that precede the append. */
+/** The results of the transaction coordinator calls and schema id checks that precede the append. */
 export interface ProducePreparation {
   readonly joins?: ProduceTransactionJoins | undefined
   readonly checks?: SchemaIdChecks | undefined
@@ -86,7 +86,7 @@ export class ProduceOperation {
     resolveTargets(this.#shared.services, this.context, this.#topics)
   }
 
-  /** Must follow `resolve` without a wait in between. */
+  /** Appends the batches. Call this synchronously after `resolve`, so that the partitions it looked up are still current. */
   append(prepared?: ProducePreparation): void {
     const { services, holds } = this.#shared
     this.#prepared = prepared
@@ -105,7 +105,7 @@ export class ProduceOperation {
   /** Calls back when every batch is settled, or the request has timed out. */
   onceCompleted(complete: (outcome: HandlerOutcome<Response>) => void): void {
     this.#complete = complete
-    // A request that had to wait is accepted shortly after its append, so it may have settled already.
+    // If the request waited before its append, this method runs slightly after the append, so all batches may have settled already.
     if (this.isSettled) return this.#shared.respondSoon(this)
     // With acks=0 there is no timeout. The request stays in flight until its batches are committed.
     if (this.acks === 0) return
@@ -152,7 +152,7 @@ export class ProduceOperation {
     if (partition.isLeader) batch.logEnd = partition.log.logEnd.offset
   }
 
-  /** The batch is appended even after a timeout, so that the producer's later batches cannot overtake it. */
+  /** Queues the batch. It is appended even if the request times out first, so that the producer's later batches cannot overtake it. */
   #hold(i: number, partition: Partition, records: Uint8Array | null): void {
     if (this.acks === -1) this.#awaitsFollowers = true
     this.#pendingCount++
@@ -198,13 +198,13 @@ export class ProduceOperation {
     }
   }
 
-  /** Called from within the log. */
+  /** Records the commit outcome of batch `i`. The log calls this synchronously, in the middle of an update. */
   readonly #settle = (outcome: CommitOutcome, i: number): void => {
     if (this.#hasTimedOut) return
     const batch = this.batches[i]!
     const error = commitErrorCode(outcome)
     if (error !== ErrorCode.NONE) batch.fail(error)
-    // Clients treat this as success without an offset.
+    // A duplicate whose original offset is unknown. Clients treat DUPLICATE_SEQUENCE_NUMBER as success without an offset.
     else if (batch.baseOffset < 0) batch.errorCode = ErrorCode.DUPLICATE_SEQUENCE_NUMBER
     else batch.errorCode = ErrorCode.NONE
     this.#countDown()

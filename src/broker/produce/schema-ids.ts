@@ -57,16 +57,19 @@ export function schemaIdRefusal(
   const given = checks?.verdictOf(batch)
   const verdict = given === undefined ? UNCHECKED : given
   if (verdict === null) return undefined
-  // Accept a retry of a stored batch even if its schema has since been deleted. An error would tell the producer that it failed.
+  // Accept a retry of a stored batch even if its schema has since been deleted, or the producer would think that the write had failed.
   if (partition.producers.judge.isWritten(batch)) return undefined
-  // The producer's pipelined batches must not overtake the retry of this one.
+  // Record this retriable rejection, so that the producer's later in-flight batches cannot be appended ahead of the retry.
   if (verdict.error === ErrorCode.NOT_ENOUGH_REPLICAS) {
     partition.producers.judge.onRejected(batch, verdict.error)
   }
   return { kind: 'refused', ...verdict }
 }
 
-/** The partition itself rejects a batch without a header, and any batch while it is not the leader. */
+/**
+ * Whether to check the batch's schema ids. Not for a truncated header or on a follower, since the partition rejects those batches
+ * anyway.
+ */
 function needsCheck(partition: Partition, batch: Uint8Array | null): batch is Uint8Array {
   if (!validatesSchemaIds(partition.config)) return false
   return partition.isLeader && batch !== null && batch.length >= BATCH_HEADER_BYTES

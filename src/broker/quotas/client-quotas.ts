@@ -123,7 +123,7 @@ export class ClientQuotas {
     this.#timer = this.#usages.size === 0 ? undefined : this.#options.timers.after(EVICTION_INTERVAL_MS, again)
   }
 
-  /** Evicts an entry. Connections that cached it look it up again, so that they keep sharing one. */
+  /** Evicts a usage entry and invalidates the connections' cached limits, so that clients sharing a quota keep sharing one entry. */
   #evict(key: string): void {
     this.#usages.delete(key)
     this.#version++

@@ -29,7 +29,7 @@ export class RequestQuotaCharge {
   #waitMs = 0
   /** The quota that causes the longest throttle time. */
   #exceeded: QuotaUsage | undefined
-  /** True if the mutation quota throttles this request, because a mutation was rejected or could not be rejected. */
+  /** True if the mutation quota throttles this request: a mutation was rejected, or the client is too old to understand a rejection. */
   #isMutationThrottled = false
 
   constructor(options: RequestQuotaChargeOptions) {

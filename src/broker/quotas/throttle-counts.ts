@@ -18,7 +18,7 @@ interface Exceeded {
   readonly name: string
   /** The entity for which the quota is configured. */
   readonly entity: QuotaEntity
-  /** The clients that exceeded it. */
+  /** Identifies the clients that share the quota and exceeded it. */
   readonly sharedBy: QuotaEntity
 }
 

@@ -1,7 +1,7 @@
-// A token bucket whose burst size matches Kafka's quota windows. A client that overdraws it waits until the debt is refilled.
+// A token bucket whose burst size matches Kafka's quota windows. A client that overdraws it waits until the balance is back at zero.
 //
-// Kafka uses a token bucket only for partition mutations (KIP-599). For bytes it averages over the recent windows, so after a
-// ten-second burst a client is almost blocked until those windows have passed, and then sends the next burst.
+// Kafka uses a token bucket only for partition mutations (KIP-599). Its byte quotas average over recent windows, which makes a
+// throttled client alternate between ten-second bursts and long stalls.
 
 /** The burst size, in seconds of the rate. */
 export type BurstSeconds = number

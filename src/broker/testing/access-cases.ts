@@ -319,7 +319,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       },
       refused: [TRANSACTIONAL_ID],
     },
-    // Kafka returns CLUSTER here, because it reserves these versions for brokers.
+    // Unlike Chronik, Kafka returns CLUSTER_AUTHORIZATION_FAILED here, because it reserves AddPartitionsToTxn v4+ for brokers.
     {
       request: { transactions: [{ ...producer, topics: [{ name: 'there', partitions: [0] }] }] },
       refused: [TRANSACTIONAL_ID],

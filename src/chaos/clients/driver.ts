@@ -1,5 +1,5 @@
-// The harness's handle on a load driver: a process that sends numbered records on command and reports the outcome of each. Every
-// report goes into the history. clients/load.ts describes the protocol.
+// Controls a load driver, a child process that produces numbered records on command and reports each outcome. Every report is added
+// to the history. clients/load.ts describes the protocol.
 
 import { LineProgram } from '../processes/line-program.ts'
 import type { OperationInvocation, OperationBody, Recorder } from '../history/recorder.ts'

@@ -11,7 +11,7 @@ export interface ClientKind {
   readonly idempotent: boolean
   /** True if records for one partition are written in the order in which they were sent. */
   readonly ordered: boolean
-  /** True if the client does not retry a request that a dying node left unanswered, so those records fail. */
+  /** True if the client fails records, instead of retrying them, when a node dies before responding. */
   readonly givesUp: boolean
   /** A rate in records per second that the client sustains easily. */
   readonly rate: number
@@ -32,7 +32,10 @@ export const systemPython = '/usr/bin/python3'
 
 const isBuilt = import.meta.filename.endsWith('.js')
 
-/** One of the programs that lie beside this file; those of the package lie in a folder of their own (tools/build/bundle.mjs). */
+/**
+ * The path of a client program. Programs are in this folder in the source tree, and in `load/` in the built package (see
+ * tools/build/bundle.mjs).
+ */
 export function clientProgram(file: string): string {
   return path.join(import.meta.dirname, isBuilt ? '../load' : '.', file)
 }
@@ -60,7 +63,7 @@ export const idempotentClient = {
 
 export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
   chronik: { ...idempotentClient, command: () => nodeProgram('chronik'), missing: () => Promise.resolve(undefined) },
-  // Each record is sent by its own process, and therefore with its own producer id.
+  // kcat does not preserve order, because each record is sent by a separate process with its own producer id.
   kcat: {
     ...idempotentClient,
     ordered: false,

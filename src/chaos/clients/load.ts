@@ -64,8 +64,8 @@ export function recordOf(given: LoadArguments, n: number): LoadRecord {
 const TICK_MS = 4
 
 /**
- * Sends records on the harness's command. `deliver` resolves with the offset or rejects, with `NotAcknowledged` if it knows the
- * record's fate.
+ * Sends records when the harness commands it. `deliver` resolves with the record's offset. It rejects with `NotAcknowledged` to
+ * classify a failure, and any other error counts as an unknown outcome.
  */
 export class LoadGenerator {
   readonly #given: LoadArguments

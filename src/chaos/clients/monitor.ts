@@ -57,7 +57,7 @@ export class MetadataMonitor {
     for (const node of options.nodes.keys()) this.watch(node)
   }
 
-  /** Polls the node for as long as it is in `nodes`. Call this when a node joins. */
+  /** Starts polling a node, until the node is removed from `nodes`. Call this when a node joins the cluster. */
   watch(node: number): void {
     this.#loops.push(this.#watch(node, this.#nodes.get(node)!))
   }
@@ -81,7 +81,7 @@ export class MetadataMonitor {
     return this.views(partition).toSorted((a, b) => b.epoch - a.epoch)[0]?.leader ?? -1
   }
 
-  /** Describes each partition for which one of `nodes` does not report a leader and a full ISR. Empty if all do. */
+  /** Lists each case where one of `nodes` does not report a leader and a full ISR for one of `partitions`. */
   #missing(partitions: readonly number[], nodes: readonly number[]): string[] {
     return partitions.flatMap((partition) =>
       nodes.flatMap((id) => {
@@ -93,8 +93,8 @@ export class MetadataMonitor {
   }
 
   /**
-   * Waits until nothing is missing for the nodes that count at that time, and returns what still is after so long, or when
-   * `signal` is aborted.
+   * Waits until all of `nodes()` report a leader and a full ISR for every partition. On timeout or abort, returns descriptions of the
+   * partitions that are not there yet; otherwise returns an empty list.
    */
   whole({
     partitions,

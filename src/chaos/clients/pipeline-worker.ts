@@ -1,5 +1,6 @@
-// One worker of the exactly-once pipeline. In each transaction it copies some input records to the output and commits the input's
-// offsets. It prints `ready`, then `committed` or `aborted` for each transaction, and ends with its standard input, or when it is fenced.
+// One worker of the exactly-once pipeline. Each transaction copies some input records to the output topic and commits the input
+// offsets. The worker prints `ready`, then `committed` or `aborted` for each transaction. It exits when its standard input closes or
+// it is fenced.
 
 import { messageOfError } from '../../base/error-text.ts'
 import { isTransient } from '../../client/client-error.ts'
@@ -15,7 +16,7 @@ import { sleepFor } from '../../env/retry.ts'
 import { addressesOf } from './addresses.ts'
 
 const POLL_MS = 200
-/** Each transaction stays open this long with its records written, so that most faults hit an open one. */
+/** How long each transaction stays open after writing its records, so that most faults hit an open transaction. */
 const OPEN_MS = 60
 const ABORT_ONE_IN = 8
 
@@ -38,7 +39,7 @@ const consumer = new GroupConsumer(cluster, {
   heartbeatMs: 500,
 })
 
-/** Repeats a call whose outcome is unknown. */
+/** Retries `call` for as long as it fails with an unknown outcome. */
 async function settled(call: () => Promise<void>): Promise<void> {
   for (;;) {
     try {
@@ -50,7 +51,7 @@ async function settled(call: () => Promise<void>): Promise<void> {
   }
 }
 
-/** Processes `records` in one transaction and returns whether it committed. A `doomed` one is aborted on purpose. */
+/** Processes `records` in one transaction and returns true if it committed. If `doomed`, aborts the transaction on purpose. */
 async function transact(records: readonly ConsumedRecord[], doomed: boolean): Promise<boolean> {
   await settled(() => producer.begin())
   try {
@@ -59,7 +60,7 @@ async function transact(records: readonly ConsumedRecord[], doomed: boolean): Pr
       await producer.whenRoom()
       void producer.send({
         topic: given.output,
-        // Each transaction spans the output's partitions.
+        // Spread the records so that each transaction writes to several output partitions.
         partition: (partition + offset) % given.partitions,
         key: null,
         value: Buffer.from(JSON.stringify(output)),
@@ -94,7 +95,7 @@ async function work(): Promise<never> {
   }
 }
 
-// Ctrl-C is meant for the run, which still needs its workers to finish the pipeline.
+// Ignore Ctrl-C and hangups. The parent process handles them, and needs this worker to finish the pipeline.
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined)
 process.stdin.on('end', () => process.exit(0)).resume()
 await work().catch((error: unknown) => {

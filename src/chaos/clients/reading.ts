@@ -45,7 +45,7 @@ export async function fromLeader<T>(
   try {
     return await ask(connection)
   } catch (error) {
-    // A leader that resigned, for example after finding corrupt data, may not lead again for a long time.
+    // Look up the leader again, because the cached one may have resigned, for example after finding corrupt data.
     if (isTransient(error)) await cluster.refresh([topic])
     throw error
   }

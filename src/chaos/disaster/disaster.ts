@@ -28,7 +28,7 @@ import { GroupReader } from './group-reader.ts'
 
 /** One cluster loss and its recovery. Times are Unix times in milliseconds. */
 export interface ClusterLoss extends LossFacts {
-  /** The fault entry of the first destroyed node. */
+  /** The injected fault that destroyed the cluster's first node. */
   readonly fault: InjectedFault
   readonly struckMs: number
   /** Undefined if the run did not get that far. */
@@ -44,7 +44,7 @@ export interface DisasterOptions {
   readonly options: ChaosOptions
   readonly opening: RunResources
   readonly parts: ScenarioStageParts
-  /** Called after the move to the replacement cluster, so that continuous readers restart. */
+  /** Called after switching to the replacement cluster, so that the caller can restart its readers. */
   readonly moved: () => Promise<void>
 }
 
@@ -54,7 +54,7 @@ export const BACKUP_LAG_MS_MAX = 10_000
 const SIZES = [1, 3, 5]
 const COPY_MS_MAX = 60_000
 const RESTORE_MS_MAX = 120_000
-/** The time that a client gets to report the responses it had already received when its cluster was destroyed. */
+/** How long to wait after destroying the cluster, so that the client can report responses that it has already received. */
 const DRAIN_MS = 200
 const POLL_MS = 20
 

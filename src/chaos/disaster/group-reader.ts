@@ -25,7 +25,7 @@ export interface AcknowledgedCommit {
   readonly atMs: number
 }
 
-/** Counts attempts. An earlier attempt may still take effect later, so the history records whether a commit was retried. */
+/** A coordinator client that counts requests, so that the history can record whether a commit was retried. */
 class CountingCoordinator extends Coordinator {
   requests = 0
 

@@ -1,6 +1,6 @@
-// Determines which records a destroyed cluster was allowed to lose: those acknowledged after its backup's recovery point. Records
-// beyond the backup's end in each partition are removed from the history, unless they were acknowledged before that point. The rest
-// of the history is checked as if there had been no disaster.
+// Works out which records a destroyed cluster was allowed to lose: only those acknowledged after the backup's recovery point. Such
+// records are removed from the history if the restore did not bring them back. The remaining history is then checked as if there had
+// been no disaster.
 
 import type { LoadDriver } from '../clients/driver.ts'
 import type { PartitionContents } from '../clients/whole-log.ts'
@@ -11,7 +11,7 @@ import type { AcknowledgedCommit } from './group-reader.ts'
 export interface LossFacts {
   /** The recovery point: every record acknowledged before this time must be in the replacement cluster. */
   readonly upToMs: number
-  /** The recovery point of committed offsets. They are backed up less often, because re-reading some records loses nothing. */
+  /** The recovery point for committed offsets. Offsets are backed up less often, because a stale offset only causes re-reading. */
   readonly committedUpToMs: number
   readonly driver: Pick<LoadDriver, 'name' | 'deliveries'>
   readonly commits: readonly AcknowledgedCommit[]
@@ -20,7 +20,7 @@ export interface LossFacts {
 export interface LossAdjustedHistory {
   /** The history to check, adjusted for the permitted losses. */
   readonly history: History
-  /** The values that were acknowledged and then acceptably lost. */
+  /** The values of acknowledged records that were lost, but were allowed to be. */
   readonly forgone: ReadonlySet<string>
   readonly anomalies: readonly Anomaly[]
 }
@@ -35,7 +35,7 @@ export function adjustForLosses(
   return losses.reduce<LossAdjustedHistory>(
     (owed, loss, i) => {
       const senders = new Set(losses.slice(0, i + 1).map(({ driver }) => driver.name))
-      // Committed offsets are fetched once per cluster, before anything is committed there.
+      // The group fetches its committed offsets once per cluster, so fetch `i + 1` shows what was restored after loss `i`.
       const asked = history.filter(({ kind }) => kind === 'committed')[i + 1]
       const next = afterLoss(loss, owed.history, { ends: endsOf(senders, whole), values, asked })
       return {
@@ -69,7 +69,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
   const { driver, upToMs } = loss
   const beyond = driver.deliveries.filter(({ n, partition, offset, outcome, settledMs = Infinity }) => {
     if (outcome !== 'ok') return true
-    // Some clients do not report offsets.
+    // If the client did not report an offset, look for the record's value in the final log instead.
     const isGone = offset < 0 ? !values.has(`${driver.name}/${n}`) : offset >= (ends[partition] ?? 0)
     return isGone && settledMs >= upToMs
   })
@@ -98,7 +98,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
         return { ...op, records: op.records.filter(isThere) }
       case 'commit': {
         if (op.invoked > (asked?.invoked ?? Infinity)) return op
-        // A commit beyond the restored data is clamped to its end offset.
+        // Clamp offsets that were committed beyond the end of the restored data, because a restore clamps them too.
         const positions = op.positions.map((one) =>
           isBehindEnd(one) ? one : { ...one, offset: ends[one.partition] ?? 0 },
         )

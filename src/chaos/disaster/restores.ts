@@ -1,10 +1,10 @@
-// Report figures for disasters: how much time the backup was missing, and how long recovery took.
+// Computes the report's figures for each disaster: how far the backup lagged, and how long recovery took.
 
 import type { InjectedFault } from '../journal.ts'
 import type { Failover, FailoverKind } from '../report-data.ts'
 import type { ClusterLoss } from './disaster.ts'
 
-/** `breaks` must be in the order of the report's faults. */
+/** Returns the timings of each cluster loss. `breaks` must be in the same order as the report's faults. */
 export function restoreTimings(losses: readonly ClusterLoss[], breaks: readonly InjectedFault[]): Failover[] {
   return losses.flatMap((loss) => {
     const { struckMs, upToMs, firstReadMs, restoredMs } = loss

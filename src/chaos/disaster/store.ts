@@ -6,8 +6,8 @@ import { Prng } from '../../env/sim/prng.ts'
 import type { ChaosOptions } from '../options.ts'
 
 /**
- * These limits are so low that most records reach tiered storage during the scenario. Segments roll by time, because a small
- * `segment.bytes` would reject the large batches that clients build while they wait for a restore.
+ * The segment and local retention limits are low, so that most records reach tiered storage during the scenario. Segments roll by
+ * time, because a small `segment.bytes` would reject the large batches that clients accumulate during a restore.
  */
 const SEGMENT_MS = 1_500
 const LOCAL_BYTES = 65_536

@@ -6,7 +6,7 @@ import type { HistoryOperation } from './history.ts'
 export type AnomalyName =
   /** An acknowledged record is missing below the highest offset that was read. */
   | 'lost-write'
-  /** An acknowledged record was never read. This is the only symptom of a lost log tail. */
+  /** An acknowledged record was never read. A lost end of the log shows up as this anomaly, not as `lost-write`. */
   | 'unseen'
   /** One value at several offsets, although its producer was idempotent. */
   | 'duplicate'
@@ -37,7 +37,7 @@ export type AnomalyName =
   | 'high-watermark-back'
   /** A group committed past records that none of its members received. */
   | 'group-skip'
-  /** A committed offset was read that had been overwritten, or never been written. */
+  /** An offset fetch returned a value that had since been overwritten, or was never committed. */
   | 'stale-commit'
   | 'lost-commit'
   /** A read returned an outdated config, or an outdated answer about whether a topic exists. */

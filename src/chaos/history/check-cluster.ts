@@ -16,7 +16,7 @@ export function checkCluster(facts: HistoryFacts): Anomaly[] {
   ]
 }
 
-/** Every record below a committed offset must have reached some member before the commit. Groups start at the log start offset. */
+/** Finds commits that skip records: every record below a committed offset must have been delivered to a group member before the commit. */
 function groupSkips(facts: HistoryFacts): Anomaly[] {
   const found: Anomaly[] = []
   const seen = new Map<string, Set<number>>()
@@ -50,7 +50,7 @@ function groupSkips(facts: HistoryFacts): Anomaly[] {
   return found
 }
 
-/** Orders a poll by its completion and a commit by its invocation. */
+/** The sort key of an operation: the completion time of a poll, or the invocation time of a commit. */
 function momentOf(op: { readonly kind: string; readonly invoked: number; readonly completed: number }): number {
   return op.kind === 'poll' ? op.completed : op.invoked
 }

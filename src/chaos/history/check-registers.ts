@@ -1,5 +1,5 @@
-// Checks single-value registers: committed offsets, configs and topic existence. A read must return a value that some write stored
-// and that no later acknowledged write had definitely replaced.
+// Checks state that holds one value at a time: committed offsets, configs and topic existence. A read must return a value that was
+// written and had not definitely been overwritten by a later acknowledged write.
 
 import type { Anomaly } from './anomaly.ts'
 import { type Commit, type History, type CallOutcome, historyPartitionName } from './history.ts'
@@ -8,7 +8,7 @@ interface Write {
   readonly value: string
   readonly invoked: number
   readonly completed: number
-  /** The latest moment at which the write can take effect. Infinity if it was retried or its outcome is unknown. */
+  /** The latest logical time at which the write can take effect. Infinity if the write was retried or its outcome is unknown. */
   readonly effectiveBy: number
 }
 
@@ -103,17 +103,17 @@ function initial(value: string): Write {
   return { value, invoked: -1, completed: -1, effectiveBy: -1 }
 }
 
-/** Returns the reads whose value no write can explain, each with the values that it could have returned. */
+/** Returns the reads that saw an impossible value, each with the list of values that would have been valid. */
 function impossible(
   writes: readonly Write[],
   reads: readonly ReadOf[],
 ): { readonly read: ReadOf; readonly instead: readonly string[] }[] {
   const found: { read: ReadOf; instead: readonly string[] }[] = []
   for (const read of reads) {
-    // A stale read may return the unknown value from before the first write.
+    // A read from a lagging replica may return the initial value, which no write in the history recorded.
     if (read.stale === true && !writes.some((write) => write.value === read.value)) continue
-    // Find the latest invocation among the writes that completed before the read began. Any write that took effect before that has
-    // been overwritten.
+    // `lastDone` is the start of the newest write that completed before this read began. Any write that took effect before `lastDone`
+    // has definitely been overwritten.
     let lastDone = -1
     for (const write of writes) {
       if (write.completed < read.invoked) lastDone = Math.max(lastDone, write.invoked)

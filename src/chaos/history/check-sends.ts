@@ -40,8 +40,8 @@ function insideOne(op: Produce): Anomaly[] {
 }
 
 /**
- * Two operations of one process are ordered when the first completed before the second was invoked, or when the producer keeps
- * the order of what it pipelines.
+ * Checks that offsets increase across one process's produce operations. Two operations must be in order if the first completed before
+ * the second began, or if the producer guarantees order for pipelined requests.
  */
 function between(ops: readonly Produce[]): Anomaly[] {
   const found: Anomaly[] = []
@@ -61,7 +61,10 @@ function between(ops: readonly Produce[]): Anomaly[] {
   return found
 }
 
-/** Prunes the earlier operations: one that completed before `next` began and has no higher offset cannot reveal anything new. */
+/**
+ * Appends `next` to the operations that later ones are compared with. Drops those that `next` makes redundant, because they completed
+ * before `next` began and have no higher offset.
+ */
 function kept<T extends { readonly op: Produce; readonly last: number }>(before: readonly T[], next: T): T[] {
   const list = before.filter((e) => e.last > next.last || e.op.completed > next.op.invoked)
   return [...list.slice(-64), next]

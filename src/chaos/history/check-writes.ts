@@ -17,7 +17,7 @@ function isAcknowledged({ op, record }: ProducedEntry): boolean {
   return record.outcome === 'ok' && op.acks !== 0
 }
 
-/** Finds `lost-write` and `unseen` anomalies. It uses the final read if there is one, and otherwise all reads. */
+/** Finds `lost-write` and `unseen` anomalies, using the final read if there is one, and otherwise all reads. */
 function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
   if (partition.deleted) return []
   const basis = hasFinals ? (partition.final?.records ?? []) : partition.reads.map((r) => r.record)
@@ -40,7 +40,7 @@ function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
   return found
 }
 
-/** A record that a consumer read was committed, whatever its producer was told, so it must be in the final read. */
+/** Finds records that a consumer read but the final read lacks. A consumed record was committed, even if never acknowledged. */
 function vanished(partition: PartitionFacts): Anomaly[] {
   const { final } = partition
   if (final === undefined || partition.deleted) return []

@@ -67,14 +67,14 @@ export class PartitionFacts {
   }
 
   /**
-   * Records below the returned offset may be legitimately gone for a read at or before `moment`. The log start offset never
-   * decreases, so nothing above its final value was deleted, whatever was requested.
+   * Returns the offset below which records may legitimately be missing from a read at or before `moment`. The result is capped at the
+   * final log start offset, because nothing above that offset was actually deleted.
    */
   mayBeTrimmedBelow(moment: number): number {
     return Math.min(this.askedToTrimBelow(moment), this.final?.logStart ?? Infinity)
   }
 
-  /** The highest log start offset that deletions and retention can justify at `moment`. */
+  /** The highest log start offset that DeleteRecords requests and retention could have produced by `moment`. */
   askedToTrimBelow(moment: number): number {
     const expires = this.expiringSince < Infinity && moment >= this.expiringSince
     let bound = expires ? this.#expiredBelow() : 0

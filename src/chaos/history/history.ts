@@ -1,6 +1,6 @@
-// The history that the checkers read: client operations and their results. It is independent of how it was produced, so the simulator
-// and runs with real processes share the checkers. Topic names include the incarnation, so a deleted and recreated topic is a
-// different topic (`orders#2`).
+// The types of a history: the client operations of a run and their results. The simulator and real-process runs both record this
+// format, so they share the checkers. Topic names carry an incarnation number (`orders#2`), so a recreated topic counts as a
+// different topic.
 
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 
@@ -53,7 +53,7 @@ export interface Poll extends OperationSpan {
   readonly records: readonly SeenRecord[]
 }
 
-/** A consumer seeks to these positions. Its earlier reads no longer constrain its later ones. */
+/** A consumer seeks to these positions. The order checks do not compare reads before the seek with reads after it. */
 export interface Assign extends OperationSpan {
   readonly kind: 'assign'
   readonly positions: readonly (TopicPartition & {

@@ -25,7 +25,10 @@ export class Recorder {
   readonly #open = new Map<number, Entry>()
   #moment = 0
 
-  /** `nowMs` is only for messages, because the order comes from the calls. `told` is called with each operation's result. */
+  /**
+   * `nowMs` supplies timestamps for messages only; operations are ordered by calls to this recorder. `told` receives each operation's
+   * result.
+   */
   constructor(nowMs: () => number, told: (body: OperationBody) => void = () => {}) {
     this.#nowMs = nowMs
     this.#onResult = told
@@ -36,8 +39,8 @@ export class Recorder {
   }
 
   /**
-   * Records an invocation. `meanwhile` is the entry to keep if the operation never completes, and describes its possible effect. A
-   * read that never completes leaves no entry.
+   * Records the start of an operation. `meanwhile` describes the operation's possible effect, and stays in the history if the
+   * operation never completes. Reads omit it.
    */
   begin(process: string, meanwhile?: OperationBody): OperationInvocation {
     const begun = { process, invoked: this.#moment++, invokedMs: this.#nowMs() }
@@ -57,7 +60,7 @@ export class Recorder {
     if (body !== undefined) this.#onResult(body)
   }
 
-  /** Records a further result of the same response, with the same invocation and a completion of now. */
+  /** Records an additional result for the invocation `begun`, when one response yields several history entries. */
   also(begun: OperationInvocation, body: OperationBody): void {
     const entry = { begun, body, completed: this.#moment++ }
     this.#entries.push(entry)

@@ -13,7 +13,7 @@ export interface LiveViewState {
   readonly rates: readonly number[]
 }
 
-/** A text and its style, kept apart so that truncation counts only visible characters. */
+/** A piece of text and its style. The style is applied after truncation, so that colour codes do not count as width. */
 type Part = readonly [text: string, style?: Parameters<Paint>[0]]
 
 const labelWidth = 14

@@ -11,7 +11,7 @@ export interface Terminal {
 
 const hideCursor = '\x1b[?25l'
 const showCursor = '\x1b[?25h'
-/** Synchronized output: supporting terminals show a frame only once it is complete, and others ignore these codes. */
+/** The escape codes for synchronized output, which prevents flicker. Terminals without support ignore the codes. */
 const beginFrame = '\x1b[?2026h'
 const endFrame = '\x1b[?2026l'
 const eraseRest = '\x1b[K'

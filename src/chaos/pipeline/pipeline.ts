@@ -1,5 +1,5 @@
-// A transactional read-process-write pipeline beside a run's load: workers copy the load's topic to an output topic. At the end the
-// output is compared with the input, as a consumer saw it while faults were injected and as a new consumer sees it.
+// A transactional read-process-write pipeline that runs alongside the load: workers copy the load's topic to an output topic. At the
+// end, the input is compared with two reads of the output: one made during the faults and one made afterwards.
 
 import { createTopic } from '../../client/admin/topics.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
@@ -33,7 +33,7 @@ export interface PipelineParts {
 
 /** The transaction version of each worker. */
 const PROTOCOLS = [2, 1, 2] as const
-/** Longer than the workers' transaction and session timeouts together. */
+/** How long the pipeline may make no progress. This exceeds the sum of the workers' transaction and session timeouts. */
 const STALL_MS_MAX = 60_000
 const POLL_MS = 50
 /** How long a resumed zombie worker may run before it is killed. */

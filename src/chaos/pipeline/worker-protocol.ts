@@ -2,7 +2,7 @@
 
 export interface WorkerArguments {
   readonly bootstrap: string
-  /** Its transactional id and its group instance id. A worker's replacement has the same name. */
+  /** The worker's transactional id and group instance id. A worker's replacement has the same name. */
   readonly name: string
   readonly groupId: string
   readonly input: string
@@ -12,7 +12,7 @@ export interface WorkerArguments {
   readonly protocol: 1 | 2
 }
 
-/** The value of an output record: the input record that it was made from. */
+/** The value of an output record, which identifies the input record that it came from. */
 export interface OutputValue {
   readonly partition: number
   readonly offset: number

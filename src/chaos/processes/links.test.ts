@@ -9,7 +9,7 @@ import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { RaftLinkProxies } from './links.ts'
 
-/** Longer than bytes take to cross a link that is not cut. */
+/** How long to wait before concluding that bytes are held back. An intact link delivers them much sooner. */
 const HELD_MS = 100
 
 function collect(socket: Socket): () => string {
@@ -18,7 +18,6 @@ function collect(socket: Socket): () => string {
   return () => text
 }
 
-/** Ports for each node and for the links between them. */
 async function portsByName(): Promise<ReadonlyMap<string, number>> {
   const first = await freePorts(4)
   return new Map(['1', '2', '1 2', '2 1'].map((name, i) => [name, first + i]))

@@ -1,6 +1,6 @@
-// TCP proxies between the nodes' Raft ports. Each ordered pair of nodes has its own proxy port, so a link knows both ends. A cut
-// direction holds bytes back and delivers them once healed, which is how packet loss looks to a TCP connection. No connection can be
-// opened while either direction is cut.
+// TCP proxies between the nodes' Raft ports, for simulating network partitions. Each ordered pair of nodes has its own proxy port,
+// which identifies both ends of a connection. A cut direction buffers bytes until it is restored, as packet loss appears to TCP. New
+// connections stall while either direction is cut.
 
 import { connect, createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
@@ -58,7 +58,7 @@ export class RaftLinkProxies {
     this.#apply()
   }
 
-  /** Heals all links to and from the node. */
+  /** Restores all links to and from the node. */
   rejoin(id: number): void {
     for (const cut of this.#cut) if (cut.split(' ').includes(String(id))) this.#cut.delete(cut)
     this.#apply()
@@ -123,7 +123,7 @@ export class RaftLinkProxies {
     return there
   }
 
-  /** Closes both sockets after one has closed. While either direction is cut, this waits until the link heals. */
+  /** Closes both sockets after one has closed. While the link is cut, the close is deferred until the link is restored. */
   #end(pair: Pair): void {
     const { dialler, target } = pair
     if (this.#isCut(dialler, target) || this.#isCut(target, dialler)) return

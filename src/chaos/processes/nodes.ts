@@ -42,7 +42,7 @@ export const NODES_MAX = 7
 export class ClusterProcesses {
   #ids: readonly number[] = []
   readonly #founders: readonly number[]
-  /** The port slot of each current or former node, starting at 1. A joining node reuses a retired node's slot. */
+  /** Maps each node id, including removed ones, to the index (from 1) that selects its ports. New nodes reuse freed indexes. */
   readonly #slots = new Map<number, number>()
   readonly #options: ProcessesOptions
   readonly #servers = new Map<number, ChronikServer>()
@@ -91,7 +91,7 @@ export class ClusterProcesses {
     return id
   }
 
-  /** Starts one more node with `--join`, and resolves with its id when it responds. It has neither links nor a tap. */
+  /** Starts an additional node with `--join` and returns its id once it responds. No Raft or client proxies are set up for it. */
   async join(): Promise<number> {
     const id = this.#add()
     await this.start(id)
@@ -184,13 +184,13 @@ export class ClusterProcesses {
     this.#configured.set(id, flags)
   }
 
-  /** Starts the node and returns the milliseconds until it responded. Rejects if it exits first, unless `kill` ended it. */
+  /** Starts the node and returns the milliseconds until it responded. Rejects if the node exits during startup. */
   start(id: number, options: { readonly direct?: boolean } = {}): Promise<number> {
     const server = this.#makeServer(id, options.direct === true)
     this.#servers.set(id, server)
     const starting = server.start()
     this.#starting.set(id, starting)
-    void waitUntilSettled(starting) // a caller that kills the node during startup does not await this promise
+    void waitUntilSettled(starting) // avoid an unhandled rejection if the caller kills the node during startup and never awaits `starting`
     return starting
   }
 

@@ -73,7 +73,7 @@ export abstract class ProcessServer {
 
   protected async launch(command: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
     if (this.child !== undefined) throw new Error('the server is already running')
-    // Another listener on this port would respond instead of our server and receive its traffic.
+    // Fail early if the port is taken, because the other program would be mistaken for this server.
     if (!(await isFree(this.port))) {
       throw new Error(`port ${this.port} is in use by another program`)
     }
@@ -154,8 +154,8 @@ export class ChronikServer extends ProcessServer implements Server {
       const [command, ...first] = this.options.program
       return this.launch(command, [...first, ...args, '--stop-with-stdin'], process.env)
     }
-    // CHRONIK_BIN selects another program, such as the `chronik` of an installed package. It is removed from the environment, because
-    // the node would reject it as an unknown config.
+    // CHRONIK_BIN selects another executable, such as an installed `chronik`. The variable is not passed on to the node, which would
+    // reject it as an unknown config.
     const { checkout = packageRoot() } = this.options
     const { CHRONIK_BIN: program = path.join(checkout, 'bin/chronik'), ...env } = process.env
     return this.launch(program, args, env)
@@ -186,7 +186,7 @@ const POLL_MS = 20
 
 /** Sends ApiVersions until the server responds. `watch` is called between attempts and may throw to give up. */
 export async function waitForKafkaPort(port: number, timeoutMs: number, watch: () => void): Promise<void> {
-  // Each attempt takes CPU time from the server that is starting.
+  // Pause between attempts, so that polling does not take CPU time from the starting server.
   const loop = new RetryLoop(realTime, { delay: POLL_MS, timeoutMs })
   while (!(await answers(port))) {
     watch()

@@ -1,4 +1,4 @@
-// What each anomaly means, for someone who has never heard its name. `docs/guides/chaos.md` shows this table.
+// A plain-language explanation of each anomaly name. `docs/guides/chaos.md` shows this table.
 
 import type { AnomalyName } from '../history/anomaly.ts'
 

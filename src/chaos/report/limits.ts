@@ -1,10 +1,10 @@
-// Derives plain sentences on what a run does not prove, so that readers know how much "nothing was lost" means.
+// Writes the report's sentences about what a run does not prove, so that readers can judge a "nothing was lost" verdict.
 
 import type { Findings } from '../report-data.ts'
 import { isProven } from './verdict.ts'
 import { count, formatThousands } from './words.ts'
 
-/** The significance level: the chance that a run finds no loss although the loss probability equals the stated bound. */
+/** The significance level of the loss probability bound: 0.05 gives 95% confidence. */
 const CHANCE_UNSEEN = 0.05
 const RARE = 0.01
 

@@ -77,7 +77,7 @@ function startOf(name: string, samples: readonly MetricSample[], node: number): 
   return samples.find((sample) => sample.label === 'before' && sample.node === node)?.values[name]
 }
 
-/** A counter's increase since `start`. A lower value means that the process restarted and counted from 0. */
+/** A counter's increase since `start`. If the counter is below `start`, the process has restarted and counted from 0 again. */
 function growth(value: number, start = 0): number {
   return value >= start ? value - start : value
 }

@@ -1,5 +1,5 @@
-// The tables of `report.html`. On a phone each row of a wide table becomes a block, so every cell carries its column title. ARIA
-// roles keep it a table for screen readers.
+// The tables of `report.html`. On narrow screens, CSS lays out each row as a block, so every cell carries its column title and an
+// ARIA role for screen readers.
 
 import { html, type Markup, type MarkupValue } from './markup.ts'
 

@@ -50,7 +50,7 @@ export function rectanglesPath(
 
 const steps = [0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600]
 
-/** Tick positions in milliseconds: 0 and at most `most` more. */
+/** Tick positions in milliseconds: one at 0, followed by up to `most` evenly spaced ticks. */
 export function timeTicks(durationMs: number, most: number): number[] {
   const seconds = durationMs / 1000
   const step = steps.find((one) => seconds / one <= most) ?? Math.ceil(seconds / most)

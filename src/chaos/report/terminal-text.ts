@@ -9,7 +9,7 @@ export function paintWith(colour: boolean): Paint {
   return colour ? (style, text) => styleText(style, text, { validateStream: false }) : (_, text) => text
 }
 
-/** Escapes control characters, for example as `\x1b`, because values come from logs and a terminal would interpret them. */
+/** Escapes control characters, for example as `\x1b`, so that the terminal does not interpret those in logged text. */
 export function printable(text: string): string {
   return text.replace(/\p{C}/gu, (character) => `\\x${(character.codePointAt(0) ?? 0).toString(16).padStart(2, '0')}`)
 }

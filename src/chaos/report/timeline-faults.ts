@@ -16,7 +16,7 @@ interface Extent {
   readonly bottom: number
 }
 
-/** The minimum pixels per fault. With less, the bands would hide the curves that they explain. */
+/** The minimum chart width per fault, in pixels. Denser faults are drawn as marks, because bands would hide the curves. */
 const roomMin = 22
 const stripHeight = 10
 

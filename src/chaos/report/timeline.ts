@@ -64,7 +64,7 @@ function described({ durationMs, faults, phases }: ChaosReport): string {
   return `Timeline of ${formatSpan(durationMs)}. ${during} Longest time without an acknowledgement: ${formatSpan(longest)}.`
 }
 
-/** The average number of records that a slice needs to show more than noise. */
+/** The average number of records to aim for in each time slice. With fewer, the curves are too noisy. */
 const recordsPerSlice = 50
 const slicesMin = 80
 
@@ -164,7 +164,7 @@ function latency({ slices, area, y }: PanelInput): Panel {
   }
 }
 
-/** Splits the values into runs without nulls. A single value is drawn as a short line. */
+/** Splits the values at nulls into contiguous runs. Each run starts with an extra point, so that a lone value is visible. */
 function runs(values: readonly (number | null)[]): (readonly [at: number, value: number])[][] {
   const found: (readonly [number, number])[][] = []
   values.forEach((value, i) => {

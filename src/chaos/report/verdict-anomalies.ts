@@ -34,7 +34,7 @@ function rank(name: AnomalyName): number {
   return at < 0 ? losses.length : at
 }
 
-/** `wasRead` is true if the whole log was read back, which is required to claim that nothing was lost. */
+/** The verdict's headline when anomalies were found. It says that nothing was lost only if the whole log was read (`wasRead`). */
 export function headlineOfAnomalies(findings: Findings, wasRead: boolean): string {
   const { anomalies, totals } = findings
   if (totals.lost > 0) {

@@ -22,7 +22,7 @@ export function chaosVerdict(findings: Findings): ChaosVerdict {
   return { ok: true, outcome: 'passed', headline: goodHeadline(findings), sentences }
 }
 
-/** The headline of a passed run. After a disaster it states the backup's lag, which is never zero. */
+/** The headline of a passed run. After a disaster, the headline states how far the backup lagged. */
 function goodHeadline({ failovers, pipeline }: Findings): string {
   if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
@@ -81,7 +81,7 @@ function interruption({ rounds, repeat }: Findings, text: string): string[] {
   return [`${text} ${formatThousands(rounds)} of ${count(repeat, 'round')} ${be(rounds)} complete.`]
 }
 
-/** Whether a pass would mean anything: records were acknowledged, and the checks' client read the entire log. */
+/** True if there is enough evidence to pass: some records were acknowledged, and the final read covered the entire log. */
 export function isProven({ totals, readBack }: Findings): boolean {
   const wasRead = readBack[0]?.result === 'equal'
   const owed = totals.acknowledged - totals.forgone
@@ -125,7 +125,7 @@ function ofAcknowledged(findings: Findings): string {
   return `${acknowledged}; ${all} read back${howOften(totals)}.`
 }
 
-/** A non-idempotent producer may write duplicates when it retries, which violates no guarantee. */
+/** Describes duplicates and reordering, if any. Both are allowed when a non-idempotent producer retries. */
 function howOften({ duplicated, reordered }: Totals): string {
   if (duplicated + reordered === 0) return ', once and in order'
   const said = [

@@ -5,17 +5,17 @@ export function formatThousands(value: number): string {
   return value.toLocaleString('en-GB', { maximumFractionDigits: 0 })
 }
 
-/** `1 record`, `18,000 records`. */
+/** Formats a count with its noun: `1 record`, `18,000 records`. */
 export function count(value: number, one: string, many = `${one}s`): string {
   return `${formatThousands(value)} ${value === 1 ? one : many}`
 }
 
-/** `once`, `twice`, `20 times`. */
+/** Formats a number of occurrences: `once`, `twice`, `20 times`. */
 export function times(value: number): string {
   return value === 1 ? 'once' : value === 2 ? 'twice' : `${formatThousands(value)} times`
 }
 
-/** `a, b and c`. */
+/** Joins items as in `a, b and c`. */
 export function joinWithAnd(items: readonly string[]): string {
   if (items.length <= 1) return items[0] ?? ''
   return `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`

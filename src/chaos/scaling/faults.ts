@@ -1,8 +1,8 @@
-// The fault of the scaling scenarios: a node dies while replicas move.
+// Fault injection for the scaling scenarios: kills a node during partition reassignment.
 
 import type { ScenarioStage } from '../stage.ts'
 
-/** Kills one of the nodes at a random step of the moves that have just begun, and restarts it. */
+/** Kills a random node shortly after a reassignment has begun, then restarts the node. */
 export async function killDuringMoves(stage: ScenarioStage, nodes = stage.ids): Promise<void> {
   const node = stage.chance.pick(nodes)
   await stage.rest(stage.chance.between(0, 60))
@@ -12,7 +12,7 @@ export async function killDuringMoves(stage: ScenarioStage, nodes = stage.ids): 
   await stage.mend(node)
 }
 
-/** As `killDuringMoves`; resolves when the moves have finished and all replicas are in sync. */
+/** Runs `killDuringMoves`, then waits until the reassignments have finished and all replicas are in sync. */
 export async function finishDespiteKill(stage: ScenarioStage): Promise<void> {
   await killDuringMoves(stage)
   await stage.operator.finishMoves()

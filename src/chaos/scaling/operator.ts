@@ -44,8 +44,8 @@ export class Operator {
   }
 
   /**
-   * Removes a node and runs `meanwhile` once the removal has begun. Even an interrupted run finishes the removal, so that its node
-   * list stays correct.
+   * Removes a node, and runs `meanwhile` while the removal is in progress. The removal is completed even if the run is interrupted,
+   * so that the harness's node list matches the cluster's.
    */
   async remove(node: number, meanwhile?: () => Promise<void>): Promise<void> {
     const { subject, journal, view, stopping } = this.#parts
@@ -75,13 +75,13 @@ export class Operator {
     return this.#cluster('balance', '--execute', '--no-wait')
   }
 
-  /** `targets` lists the new replicas, indexed by partition. */
+  /** Starts a reassignment. `targets` lists the new replicas, indexed by partition. */
   beginReassignment(targets: readonly (readonly number[])[]): Promise<void> {
     const moves = targets.map((replicas, partition) => ({ partition, replicas }))
     return this.#withClient((client) => reassignPartitions(client, this.options.topic, moves))
   }
 
-  /** Shows in the live view how many partitions are moving when the next fault is injected. */
+  /** Prints the number of partitions that are being reassigned to the live view. */
   async noteMoves(): Promise<void> {
     const moving = (await this.#withClient(listReassignments)).get(this.options.topic) ?? []
     this.#parts.view.note(`${count(moving.length, 'partition')} moving`)

@@ -5,11 +5,11 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { ChaosOptions } from '../options.ts'
 
-/** Returns the node flags. It also writes the cluster secret, without which a single node accepts no joins. */
+/** Returns the node flags. Also writes a cluster secret file, because a single node needs one before other nodes can join. */
 export function scalingSettings({ directory }: Pick<ChaosOptions, 'directory'>): string[] {
   const secretFile = path.join(directory, 'cluster-secret')
   writeFileSync(secretFile, randomUUID(), { mode: 0o600 })
-  // Small partitions that move all at once would be done before a fault could strike.
+  // Move one partition at a time. Otherwise the reassignment would finish before a fault could be injected.
   const oneAtATime = 'chronik.reassignment.partitions.per.node.max=1'
   return ['--cluster-secret-file', secretFile, '--set', oneAtATime]
 }

@@ -6,7 +6,7 @@ import type { Scenario } from '../scenario.ts'
 export const corruption: Scenario = {
   name: 'corruption',
   what: 'Corrupts the files of a node, while it runs and while it is down; it must repair them from the other replicas.',
-  // Large records, so that segments are written early.
+  // Use large records, so that there are segment files to corrupt early in the run.
   recordBytes: 16_000,
   roundMs: 12_000,
   async run(stage) {

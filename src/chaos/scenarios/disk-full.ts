@@ -7,7 +7,7 @@ export const diskFull: Scenario = {
   name: 'disk-full',
   what: 'Fills the disk (a small dedicated file system) of the node that leads the most partitions, then frees the space.',
   smallDisks: true,
-  // Large records, because small ones would fit into the preallocated journal.
+  // Use large records, because small ones would fit into the preallocated journal and never hit the full disk.
   recordBytes: 16_000,
   roundMs: 10_000,
   async run(stage) {

@@ -1,4 +1,4 @@
-// Nodes and workers are killed under a transactional pipeline, and a worker returns as a zombie.
+// Kills nodes and workers while a transactional pipeline runs, and resumes a replaced worker as a zombie.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
@@ -16,7 +16,7 @@ export const exactlyOnce: Scenario = {
       await stage.rest(chance.between(300, 900))
     }
     await stage.phase('all nodes up', everythingAcknowledged, goOn)
-    // Each node in turn, so that every coordinator fails over.
+    // Kill every node in turn, so that every coordinator fails over.
     for (const node of stage.shuffled()) {
       await stage.phase('worker killed', everythingAcknowledged, async () => {
         pipeline.killWorker(anyWorker())

@@ -15,7 +15,7 @@ export const grow: Scenario = {
     const { nodes, replicas } = operator.options
     if (stage.ids.length > 1) await stage.phase('back to one node', writesContinue, () => shrinkToOne(stage))
     await stage.phase('one node', everythingAcknowledged, () => stage.rest(1_000))
-    // A partition that still has one replica waits for the killed node.
+    // Writes may stall in this phase, because a partition with a single replica is unavailable while its node is down.
     await stage.phase(`growing to ${nodes} nodes`, everythingAcknowledged, async () => {
       await operator.growTo(nodes)
       await operator.beginReplicationFactor(replicas)

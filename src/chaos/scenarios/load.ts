@@ -1,4 +1,4 @@
-// Load without faults, for a cluster that the run must not touch or into which someone else injects faults.
+// Generates load without injecting faults. Use it on a cluster that must not be disturbed, or to inject faults by hand.
 
 import { writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

@@ -45,7 +45,7 @@ async function oneStep(stage: ScenarioStage): Promise<void> {
   const most = chance.chance(0.15) ? ids.length : minority
   if (broken.length > 0 && (broken.length >= most || chance.chance(0.5))) {
     const node = chance.pick(broken)
-    // Without a majority, a restarted node serves only after others are repaired too, so do not wait for it.
+    // If a majority is still missing, the restarted node cannot serve yet, so do not wait for it to respond.
     if (broken.length - 1 > minority) stage.restartInBackground(node)
     else await stage.mend(node)
   } else if (intact.length > 0) {

@@ -1,4 +1,4 @@
-// Isolates the busiest leader from its peers, in both directions and then in each one alone. Clients can still reach it.
+// Cuts the busiest leader off from its peers: both ways, then outbound only, then inbound only. Clients can still reach the leader.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,4 +1,4 @@
-// Moves every partition to random nodes and kills a node meanwhile. Then repeats this with targets that change mid-move.
+// Reassigns every partition to random nodes and kills a node meanwhile. Then does so again, changing the targets midway.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { finishDespiteKill } from '../scaling/faults.ts'

@@ -1,4 +1,4 @@
-// Which copy of a backup `restore` and `backup verify` read, and what they suggest when it is damaged.
+// Selects the backup copy that `restore` and `backup verify` read, and suggests alternatives if that copy is damaged.
 
 import type { Command } from 'commander'
 import { idOfBase, listBases } from '../../backup/bases.ts'
@@ -32,7 +32,7 @@ export function addBackupCopyOptions(command: Command): Command {
 
 export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
 
-/** Opens the copy for the action. Damage becomes a Failure that names an older copy. */
+/** Opens the selected backup copy and runs `action` on it. If the copy is damaged, throws a Failure that suggests an older one. */
 export async function withOpenCopy(
   world: BackupCliContext,
   { store, given }: { readonly store: CheckedStore; readonly given: BackupCopyOptions },

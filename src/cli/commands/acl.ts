@@ -105,7 +105,7 @@ function listedGrants(given: AclCommandOptions): Grant[] {
   return permissionsOf(given).map((one) => ({ ...pattern, ...one }))
 }
 
-/** Read and Write imply Describe, and Write on a topic implies IdempotentWrite. */
+/** Returns the ACLs for --producer and --consumer. Describe and IdempotentWrite need no ACL, because Read or Write implies them. */
 function roleGrants(given: AclCommandOptions): Grant[] {
   const { producer = false, consumer = false, topic, group, transactionalId } = given
   if ((given.allow ?? given.deny ?? given.cluster) !== undefined) {

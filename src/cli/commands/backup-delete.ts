@@ -1,4 +1,4 @@
-// `chronik backup delete`: deletes one copy of a backup, such as one that `--keep` does not delete by itself.
+// `chronik backup delete`: deletes one copy of a backup, for example a copy that `--keep` does not remove automatically.
 
 import { Command } from 'commander'
 import { deleteBase, idOfBase, listBases } from '../../backup/bases.ts'
@@ -18,7 +18,7 @@ export function backupDeleteCommand(world: () => BackupCliContext): Command {
     .requiredOption('--copy <id>', 'the copy, from "chronik backup list"')
     .option('-y, --yes', 'confirm the deletion')
     .action(async (_: unknown, own: Command) => {
-      // The parent command `backup` has some of the same options and consumes them at any position.
+      // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
       const given = own.optsWithGlobals<Given>()
       const { name, copy } = given
       const here = world()

@@ -17,7 +17,7 @@ export function backupListCommand(world: () => BackupCliContext): Command {
     .description('Lists the copies of all backups in a store, with the time range that each can restore.')
     .option('--json', 'print one JSON object per line')
     .action(async (_: unknown, own: Command) => {
-      // The parent command `backup` has some of the same options and consumes them at any position.
+      // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
       const given = own.optsWithGlobals<Given>()
       const here = world()
       await withOpenStore(here, given, async (store) => {

@@ -27,7 +27,7 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
     .description('Reads a whole copy of a backup and reports missing or corrupt data.')
     .option('--json', 'print one JSON object')
     .action(async (_: unknown, own: Command) => {
-      // The parent command `backup` has some of the same options and consumes them at any position.
+      // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
       const given = own.optsWithGlobals<Given>()
       const here = world()
       const sealer = await loadBackupSealer(here, given)

@@ -75,7 +75,6 @@ test('a cluster is backed up, listed and verified, with its credentials encrypte
 })
 
 test('the error for a damaged copy names the older copy, and deleting a copy requires --yes', async () => {
-  // Makes two copies of the backup that the previous test wrote.
   const [source, folder] = ['cluster', 'two'].map((name) => join(directory.path, 'store/backups', name)) as [
     string,
     string,

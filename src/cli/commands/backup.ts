@@ -135,7 +135,7 @@ function metadataOf(world: BackupCliContext, client: AdminClient): MetadataSourc
   }
 }
 
-/** Repeats the request while a node responds but can't serve it. A wrong address fails at once. */
+/** Retries the request while the cluster is reachable but unavailable, as during an election. Fails at once if no node responds. */
 async function retryDuringElection<T>(
   { env }: BackupCliContext,
   client: AdminClient,

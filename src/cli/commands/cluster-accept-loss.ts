@@ -54,7 +54,7 @@ function selectLosses(
   partition: number | undefined,
   overview: string,
 ): Losses {
-  // Partitions that are leaderless for other reasons are shown only after the new disks have joined.
+  // While replacement disks are waiting to join, list only the partitions that are leaderless because of data loss.
   if (topic === undefined && found.newDisks.length > 0) {
     return { ...found, partitions: found.partitions.filter(({ why }) => why === null) }
   }

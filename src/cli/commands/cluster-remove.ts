@@ -91,7 +91,7 @@ export function clusterRemoveCommand(world: () => AdminCliContext): Command {
         const asking = { ask: here.ask, environment: here.environment }
         await confirm(asking, { question, command, nothing: 'nothing was changed' })
       }
-      // The node that responds may be the one that leaves.
+      // Fetch the status first to learn the other nodes' addresses, because we may be connected to the node being removed.
       const status = found.state === 'removed' ? undefined : await client.status()
       const state = status === undefined ? 'removed' : await carryOut({ here, client, moving, given, status }, found)
       if (isText) here.say(stateText(subject, state, status && remainingMachine(status, node)))
@@ -101,7 +101,7 @@ export function clusterRemoveCommand(world: () => AdminCliContext): Command {
 
 const subjectOf = (node: number, { machine }: RemoveGiven): string => `${machine === true ? 'machine' : 'node'} ${node}`
 
-/** If the node is a shard other than the first, returns its machine, which keeps serving without it. */
+/** Returns the machine that keeps running after this node (one of its shards) is removed. Undefined for a machine's first shard. */
 function remainingMachine({ nodes }: ClusterStatus, node: number): string | undefined {
   const machine = nodes.find(({ nodeId }) => nodeId === node)?.machine
   return machine === String(node) ? undefined : machine
@@ -123,9 +123,12 @@ interface Run {
   readonly status: ClusterStatus
 }
 
-/** Each request waits for the removal, so that a node can report its own removal before it stops serving. */
+/** The long-poll time of a progress request. Long polling lets the removed node report its removal before it stops serving. */
 const REQUEST_WAIT_MS = 1_000
-/** Polls that must show the node as a member before the removal counts as cancelled: a fallback node may have stale metadata. */
+/**
+ * The removal counts as cancelled only after this many consecutive polls show the node as a member, because the responding node may
+ * have stale metadata.
+ */
 const CANCELLED_AFTER_POLLS = 5
 
 async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['state']> {

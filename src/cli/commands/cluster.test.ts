@@ -70,7 +70,6 @@ const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
     guard: { access: 'loopback', names: new Set() },
     callers: testAuthenticator({ token }),
     metrics: () => assert.fail('not asked for'),
-    // The node logs which caller changed what.
     log: createLogger({ level: 'warn', write: assert.fail }),
   })
   const [name = '', query = ''] = path.split('?')
@@ -83,7 +82,6 @@ const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
     remoteHost: '127.0.0.1',
   })
   assert.ok(!(response.body instanceof Uint8Array))
-  // A long response arrives in chunks.
   let text = ''
   for await (const piece of response.body) text += piece
   return { status: response.status, body: text }

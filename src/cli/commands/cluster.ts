@@ -99,7 +99,7 @@ function transferLeader(world: World): Command {
 
 interface DrainGiven extends AdminConnectionOptions {
   readonly undo?: boolean
-  /** commander's name for --no-wait. */
+  /** False if --no-wait is given. */
   readonly wait: boolean
   readonly waitSeconds?: string
   readonly json?: boolean

@@ -22,7 +22,6 @@ Completes commands and options, and the names of topics and groups, which it fet
 /** Kept short because the user is waiting after pressing Tab. */
 const TIMEOUT_S = '1'
 
-/** `commands` lists the commands that can be completed. */
 export function command(commands: readonly CommandEntry[], world: () => CliContext = realCliContext): Command {
   return new Command('completion')
     .description('Prints a shell completion script.')

@@ -58,7 +58,7 @@ test('keys and values of the standard serializers are written, filtered, printed
 })
 
 test('a key condition with a missing or wrong format suggests a fix and reports the records that were not tested', async () => {
-  // As an int64, 20000000 begins like the schema id 1.
+  // The int64 encoding of 20000000 starts with the same bytes as a schema registry header with schema id 1.
   await chronik.out('produce ids -k : --key-format int64', { input: '5:a\n20000000:b\n' })
   const missing = await chronik.run('consume ids -e --where-key .=5')
   assert.equal(missing.code, 1)

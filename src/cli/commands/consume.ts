@@ -68,7 +68,7 @@ Examples:
 const POLL_MS = 200
 const COMMIT_MS = 1000
 
-/** What the print loop needs from a standalone consumer or a group consumer. */
+/** The interface through which the print loop reads from either a standalone consumer or a group consumer. */
 interface Source {
   poll(waitMs: number): Promise<ConsumedRecord[]>
   /** The current assignment, with each partition's next offset if known. Undefined during a rebalance. */
@@ -230,7 +230,7 @@ async function consume(
   const off = world.onStop(() => {
     const nowMs = world.env.clock.monotonicMs()
     stoppedAtMs ??= nowMs
-    // Shutdown waits for an unreachable group coordinator, so a second Ctrl-C gives up.
+    // Closing the consumer blocks while the group coordinator is unreachable, so a second Ctrl-C closes all connections.
     if (nowMs - stoppedAtMs >= REPEAT_MS) cluster.close()
   })
   try {
@@ -263,7 +263,7 @@ async function print(
   const notes = new WhereFilterWarnings(world, plan)
   let count = 0
   let ended = false
-  // A group must not commit past a record that may be a match.
+  // In a group, stop at a record that --where cannot test without decoding, so that no offset past a possible match is committed.
   const mustStop = (): boolean => plan.group !== undefined && plan.where.needsDecoding
   while (count < plan.max && !stopped() && !mustStop()) {
     const next = new Map<string, TopicPartition & { offset: number }>()
@@ -295,7 +295,7 @@ async function print(
   if (!plan.quiet) world.progress?.('')
   notes.atEnd()
   if (mustStop()) plan.where.failIfUndecoded()
-  // A calling script must not mistake a partial result for a complete one.
+  // Fail if --until-end was interrupted, so that a calling script does not mistake partial output for complete output.
   if (plan.untilEnd && !ended && count < plan.max && !world.output.isClosed) {
     throw new Failure(`stopped before the end, after ${plural(count, 'record')}`)
   }
@@ -380,7 +380,7 @@ function groupSource(
   })
   const { clock } = world.env
   let nextCommitMs = clock.monotonicMs() + COMMIT_MS
-  /** Offsets printed since the last rebalance. Older ones are dropped because another member may have advanced the partition. */
+  /** The offsets to commit. Cleared at each rebalance, because another member may since have committed higher offsets. */
   const printed = new Map<string, TopicPartition & { readonly offset: number }>()
   let generation = consumer.generation
   const commit = (): Promise<void> => consumer.tryCommit([...printed.values()])

@@ -145,7 +145,6 @@ test("a group's offsets are reset backward and forward, but only with --execute"
   assert.equal((await run('consume ledger --group auditors -n 4')).out, '1\n2\n3\n4\n')
   const all = await reset('--all-topics --to-earliest --json')
   assert.match(all.out, /"executed":false,"offsets":\[\{"topic":"ledger","partition":0,"from":4,"to":0/)
-  // A group without committed offsets can be given initial ones.
   assert.equal((await run('group reset-offsets fresh --topic ledger --to-latest --execute')).code, 0)
   assert.match((await run('group describe fresh')).out, /\nledger +0 +4 +4 +0\nledger +1 +0 +0 +0\n/)
 })
@@ -304,7 +303,7 @@ test('every command has help text', async () => {
     const original = process.stdout.write.bind(process.stdout)
     let help = ''
     process.stdout.write = (chunk: string | Uint8Array) => {
-      // The test runner also writes to this stream, but in bytes rather than strings.
+      // Capture only strings. Byte chunks are the test runner's own output, so pass them through.
       if (typeof chunk !== 'string') return original(chunk)
       help += chunk
       return true

@@ -147,7 +147,6 @@ test('references are relative to the context of their schema', async () => {
   await chronik('schema register :.eu:order -', ORDER)
   const fields = [{ name: 'order', type: 'Order' }]
   const references = [{ name: 'Order', subject: 'order', version: 1 }]
-  // The second version gets id 3, which the default context does not have.
   for (const doc of ['first', 'second']) {
     const schema = JSON.stringify({ type: 'record', name: 'Parcel', doc, fields })
     const path = '/schema-registry/subjects/:.eu:parcels-value/versions'

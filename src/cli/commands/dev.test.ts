@@ -25,7 +25,10 @@ import { command } from './dev.ts'
 
 const folder = temporaryFolder('dev')
 
-/** A fake node that serves /readyz on the --http port and exits when stdin closes. Files next to its data control other behavior. */
+/**
+ * The source of a fake node that serves /readyz on the --http port and exits when stdin closes. Marker files next to its data
+ * directory change its behavior.
+ */
 const fakeNode = `
 import { existsSync, mkdirSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -127,7 +130,7 @@ async function withCluster(args: readonly string[], body: (world: FakeWorld) => 
   world.signal('SIGINT')
   const { code, said } = await ended
   assert.equal(code, 0, said)
-  // A node that has not stopped after 1.5 s is killed.
+  // The supervisor kills nodes that have not stopped after 1.5 s, so shutdown must finish well within 2.5 s.
   assert.ok(performance.now() - startedMs < 2500, 'stopping took too long')
   for (const pid of pids) assert.ok(await isGone(pid), `process ${pid} is left`)
   return world
@@ -201,7 +204,6 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     directory = join(folder, 'data')
     await withCluster(['--nodes', '1'], async ({ printed }) => {
       assert.match(printed[0] ?? '', /chronik dev kill 1 +#/)
-      // A killed supervisor leaves only its note file behind.
       const other = join(folder, 'chronik-dev')
       mkdirSync(other)
       const note = { version: 1, nodes: 1, control: { pid: 1, port: base + 8, token: 'x' } }

@@ -28,7 +28,7 @@ interface Given {
   readonly kafkaPort: string
   readonly raftPort: string
   readonly httpPort: string
-  /** commander's name for --no-restart. */
+  /** False if --no-restart is given. */
   readonly restart: boolean
   readonly set?: readonly string[]
   readonly secure?: boolean
@@ -215,8 +215,8 @@ async function control(world: DevCliContext, self: Command, request: ControlRequ
 }
 
 /**
- * Returns the directories that have a running supervisor. A killed supervisor leaves a stale note, so several notes are probed here.
- * A single note is not, because the caller's own request reveals whether it is stale.
+ * Returns the directories that have a running supervisor. A killed supervisor leaves a stale `dev.json`, so if there are several
+ * candidates, each is probed. A single candidate is returned unprobed, because the caller is about to contact it anyway.
  */
 async function runningIn(
   world: DevCliContext,
@@ -250,7 +250,7 @@ function statusText(nodes: readonly DevNodeReport[], nowMs: number): string {
   )
 }
 
-/** `7 s`, `3 m 20 s`, `2 h 5 m` */
+/** Formats a duration, such as `7 s`, `3 m 20 s` or `2 h 5 m`. */
 function durationText(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   if (seconds < 60) return `${seconds} s`

@@ -45,7 +45,7 @@ test("users' credentials are hidden", async () => {
   const dataDir = join(folder, 'users')
   const firstUser = { name: 'alice', password: 'secret' }
   await (await Chronik.start({ dataDir, firstUser })).stop()
-  // Other users of the machine cannot read the files either.
+  // The data directory must be accessible only to its owner.
   assert.equal(statSync(dataDir).mode & 0o777, 0o700)
   const logs = join(dataDir, 'logs')
   const [name = ''] = readdirSync(logs)

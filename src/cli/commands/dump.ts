@@ -145,7 +145,7 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
       }
       if (isControlAt(bytes, at)) continue
       for (const record of recordsOf(bytes, at)) {
-        // The path of a copied file does not identify its partition.
+        // If the path names no topic (the file was copied elsewhere), the file may be a metadata segment, so hide credentials there too.
         const isMetadata = topic === METADATA_TOPIC || topic === ''
         const isHidden = isMetadata && isSecretRecord(record.value)
         const value = isHidden ? HIDDEN : record.value

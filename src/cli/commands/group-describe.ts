@@ -75,7 +75,7 @@ export function describeGroupCommand(world: () => CliContext): Command {
     })
 }
 
-/** `classic`, `consumer`, `share`, or for instance `classic (connect)`. */
+/** Formats a group's type: `classic`, `consumer`, `share`, or with a protocol type, as in `classic (connect)`. */
 export function groupTypeText(group: { readonly type: string; readonly protocolType: string }): string {
   const { type, protocolType } = group
   return ['', 'consumer', type].includes(protocolType) ? type : `${type} (${protocolType})`
@@ -175,7 +175,7 @@ function members(group: DescribedGroup): string {
   return textTable(['member', 'instance', 'client', 'host', 'assignment'], rows)
 }
 
-/** `orders:0,3 payments:1` */
+/** Formats an assignment, such as `orders:0,3 payments:1`. */
 function assignmentText(partitions: readonly TopicPartition[]): string {
   const topics = byTopic(partitions.toSorted(compareTopicPartitions)).map(
     ([topic, list]) => `${topic}:${list.map(({ partition }) => partition).join(',')}`,

@@ -1,5 +1,5 @@
-// Tests that the lag metrics exclude transaction markers and, for share groups, deleted records, even if the coordinator has no
-// replica of the partition.
+// Tests that the lag metrics exclude transaction markers and, for share groups, deleted records, even if the coordinator's node has
+// no replica of the partition.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -161,7 +161,7 @@ async function emptyGroup(
     if (group.members.length > 0) throw groupHasMembersFailure(world, given, group, 'reset its offsets')
     return group.state === 'Dead' ? undefined : group
   } catch (error) {
-    // A group that does not exist yet can be given initial offsets.
+    // A missing group is not an error, because offsets may be set before a group is first used.
     if (!(error instanceof KafkaError) || error.error !== 'GROUP_ID_NOT_FOUND') throw error
     return undefined
   }
@@ -244,7 +244,7 @@ async function partitionsOf(
   return [...chosen.values()].toSorted(compareTopicPartitions)
 }
 
-/** Fails for a partition that can't be shifted. */
+/** Returns the planned offset. Throws if --shift-by was given and the partition has no committed offset to shift. */
 function offsetOf({ topic, partition, to }: PlannedOffset): number {
   if (to !== null) return to
   throw new Failure(
@@ -260,7 +260,7 @@ async function commit(
   try {
     await store.write(offsets)
   } catch (error) {
-    // If a member joined after the first check, report that as the cause.
+    // The commit may have failed because a member joined meanwhile. Check again, so that the user gets that clearer error.
     await requireEmpty()
     throw error
   }

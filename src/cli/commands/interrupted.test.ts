@@ -164,7 +164,6 @@ test("a rebalance is not mistaken for the end, and does not rewind the group's o
   const running = start('consume moving --group movers')
   while (running.lines.length < 20) await wait(20)
   await wait(1200)
-  // This member takes over one partition, consumes from it, and leaves.
   const other = new GroupConsumer(cluster, joined)
   while (other.assignment.length === 0) await other.poll(50)
   const [mine] = other.assignment
@@ -194,7 +193,7 @@ test('a member reads to the end although another member joins and leaves meanwhi
       isFirst = false
       const other = new GroupConsumer(cluster, { groupId: 'enders', topics: ['other'] })
       left = other.poll(50).then(() => other.close())
-      // The member learns of the rebalance with its next heartbeat.
+      // Wait for the next heartbeat, which tells the consumer about the rebalance.
       await wait(3500)
     },
   })

@@ -1,4 +1,4 @@
-// The link commands between two nodes in this process. The record path has its tests in src/link.
+// Tests the `chronik link` commands between two in-process nodes. Record replication is tested in src/link.
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'

@@ -166,7 +166,7 @@ function checkSchemaOptions(given: Given): void {
 function readingFrom(path: string, world: CliContext): CliContext {
   const file = opened(path)
   if (file === undefined) throw usageError(`${path} is not a regular file; pipe its content to standard input`)
-  // A file of size 0 may still have content that the OS generates on read, so it is treated as a stream.
+  // Files such as those in /proc report size 0 but have content, so an empty file is read once, as a stream.
   const inputFile = file.bytes > 0 ? file : undefined
   return { ...world, input: file.read(), inputFile, inputIsTerminal: false }
 }
@@ -245,7 +245,7 @@ async function produceLines(world: CliContext, cluster: Cluster, given: Given, f
   }
   sender.finish()
   if (tally.first !== undefined) reasons.push(tally.first.message)
-  // At a terminal Ctrl-C is a way to end the input; a calling script must not mistake that for a complete input.
+  // Ctrl-C is a normal way to end terminal input. For a pipe or file it means that the input was cut short, so fail.
   else if (sender.isStopped && !sender.hasEnded && !world.inputIsTerminal)
     reasons.push('stopped before the input ended')
   if (reasons.length > 0) {

@@ -159,7 +159,7 @@ function amountOf(option: QuotaOption, text: string): number | null {
   throw usageError(`--${option}: "${text}" is not a valid ${name}; give an amount such as ${example}, or ${NONE}`)
 }
 
-/** `user alice, each client id` */
+/** Formats a quota entity, such as `user alice, each client id`. */
 function nameOf(entity: QuotaEntity): string {
   const words = { user: 'user', 'client-id': 'client id', ip: 'address' } as const
   const parts = Object.entries(words).flatMap(([type, word]) => {

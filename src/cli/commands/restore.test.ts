@@ -86,7 +86,7 @@ test('a second cluster gets the data of the first, and existing data is not over
   }
 })
 
-/** The `--at` option that a message suggests, as one argument. */
+/** Extracts the `--at` option that the command's output suggests. */
 function suggestedAt({ said }: CommandRunResult): string {
   const [, day, time, zone] = /--at "(\S+) (\S+) (\S+)"/.exec(said) ?? assert.fail(said)
   return `--at ${day}T${time}${zone}`

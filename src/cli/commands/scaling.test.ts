@@ -1,4 +1,4 @@
-// The commands that move partitions and remove nodes, and the controller's automatic moves, on whole nodes in simulated time.
+// Tests the commands that move partitions and remove nodes, and the controller's automatic reassignments, on simulated nodes.
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'

@@ -157,7 +157,7 @@ function check(getWorld: () => SchemaWorld): Command {
       if (!compatible) {
         throw new Failure([`${subject} would refuse the schema:`, ...messages].join('\n  '))
       }
-      // A mistyped subject has no versions and accepts any schema, so tell the user.
+      // A mistyped subject has no versions and accepts any schema, so tell the user if there was nothing to compare with.
       const versions = await registry.find(`/subjects/${subjectSegment(subject)}/versions`)
       world.say(
         versions === undefined

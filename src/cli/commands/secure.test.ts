@@ -40,7 +40,6 @@ test('each node of a new cluster gets its configuration, its certificate and the
   assert.match(config, /^http\.encryption = "required"$/m)
   assert.match(config, /^http\.metrics = "rights"$/m)
   assert.equal(textOf('node-1/http-token'), textOf('node-2/http-token'))
-  // A host name may resolve to a loopback address on its own machine.
   assert.match(
     textOf('node-3/chronik.toml'),
     /^listeners = \["SASL_SSL:\/\/0\.0\.0\.0:9092"\]\nadvertised\.listeners = \["SASL_SSL:\/\/c\.example:9092"\]$/m,

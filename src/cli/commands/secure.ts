@@ -127,7 +127,7 @@ async function makeCluster(given: InitOptions, world: SecureCliContext): Promise
   const weakness = secretWeakness(secret)
   if (weakness !== undefined) world.print(`warning: ${weakness}`)
   const directory = await SecureDirectory.open(path)
-  // The administrator's files are written last, so they mark a completed init.
+  // The admin user's properties file is written last, so its presence means that an earlier `init` completed.
   if (await directory.has(`${ADMIN_USER}.properties`)) {
     throw usageError(
       `${path} already holds the files of a cluster; ` +
@@ -288,7 +288,7 @@ function hostsIn(text: string, place: string): readonly string[] {
     .split(',')
     .map((host) => host.trim())
     .filter((host) => host !== '')
-  // An IPv6 address has at least two colons.
+  // Requiring two colons accepts IPv6 addresses but rejects host:port.
   const wrong = hosts.find((host) => !/^([\w.*-]+|[\da-f]*:[\da-f:.]*:[\da-f:.]*)$/i.test(host))
   if (wrong !== undefined) {
     throw usageError(`${place}: ${wrong} is not a valid host; give host names or IP addresses without ports`)

@@ -135,7 +135,6 @@ describe('starting', () => {
     assert.deepEqual([code, world.options], [1, undefined])
     assert.match(errors, /kafkas holds Apache Kafka data.*--data-dir.*coming-from-kafka\.md/)
     assert.match(world.said[0] ?? '', /server\.properties: ignored num\.io\.threads: a node uses one event loop/)
-    // A node that was already initialized in that directory still starts.
     writeFileSync(join(folder, 'kafkas', 'chronik.json'), '{}')
     assert.equal((await run(world, '--config', 'server.properties')).code, 0)
   })

@@ -23,10 +23,10 @@ import { explainStartFailure, startFailureRootCause } from '../start/start-failu
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import { type ExitNow, runUntilStopped, type Signals } from '../start/stopping.ts'
 
-/** What this command uses of a running node. */
+/** The part of a running node that `chronik start` uses. */
 export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddress'> {
   readonly nodeId: number
-  /** See `Chronik.removed`. */
+  /** Resolves when the node has been removed from its cluster. */
   readonly removed?: Promise<void>
   /** The advertised listeners, with the ports that were actually bound. */
   readonly listeners: BannerInfo['listeners']
@@ -132,7 +132,7 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
   }
   const isPart = given.stopWithStdin === true
   const signals = isPart ? both(world.signals, world.inputEnd) : world.signals
-  // A child process (--stop-with-stdin) sends no liveness notifications: the supervisor expects them only from the parent.
+  // With --stop-with-stdin this is a child process. Skip systemd notifications, because systemd expects them only from the parent.
   const signs = isPart ? undefined : await world.lifeSigns?.(env)
   const off = signs && signals.on(() => signs.stopping())
   await runUntilStopped({ ...world, signals }, env, async () => {
@@ -143,7 +143,7 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
     const httpsOnly = options.httpEncryption === 'required'
     const facts = { ...node, dataDir, cluster, kept, httpsOnly }
     world.print(banner({ ...facts, hints: given.hints === true }))
-    // The process does not exit, because a supervisor would restart it and with --join it would then rejoin the cluster.
+    // Keep running after removal. If the process exited, a supervisor would restart it, and --join would add the node to the cluster again.
     void node.removed?.then(() => world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`))
     return node
   }).finally(() => {
@@ -153,7 +153,7 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
   world.say('stopped')
 }
 
-/** Starts one node or a machine of shards. The shard supervisor is imported only if the options or the data directory need it. */
+/** Starts a single node, or one node per shard if the options or the data directory call for several shards. */
 async function startNodes(
   options: NodeOptions,
   env: Env,

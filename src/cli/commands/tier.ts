@@ -28,7 +28,7 @@ interface CheckGiven extends AdminConnectionOptions {
 
 type Checked = OperationResponse<Operations['checkTiers']>
 type FenceStatus = Checked['fence']
-/** Nodes of version 0.2.0 report neither damage nor the fence. */
+/** `damaged` and `fence` are optional, because nodes of version 0.2.0 do not send them. */
 type Answer = Omit<Checked, 'damaged' | 'fence'> & Partial<Checked>
 
 const checkHelp = `
@@ -54,7 +54,7 @@ function check(world: () => AdminCliContext): Command {
       const damaged: DamagedPartitionObject[] = []
       let fence: FenceStatus | undefined
       for (let after: string | null | undefined; after !== null;) {
-        // A check of the object store may take any time, and must not run several times at once.
+        // Do not retry: the check can take arbitrarily long, and a retry would start a second check while the first is still running.
         const page: Answer = await client.change('check-tiers', { remove, after }, { once: true })
         total.count += page.count
         total.bytes += page.bytes
@@ -62,7 +62,7 @@ function check(world: () => AdminCliContext): Command {
         fence = page.fence
         after = page.next
         if (given.json === true) objects.push(...page.objects)
-        // To a fenced cluster, the objects of the clone that holds the lease look like orphans, so they are not listed.
+        // A fenced cluster has lost the bucket lease to a clone. Do not list orphans then, because they may be the clone's live objects.
         else if (fence?.state !== 'fenced') {
           for (const { name, bytes } of page.objects) await output.write(`${name} ${bytes}\n`)
         }
@@ -73,7 +73,7 @@ function check(world: () => AdminCliContext): Command {
       } else {
         for (const one of damaged) say(damageText(one))
         if (fence?.state === 'waiting') say('uploads wait until the bucket lease is renewed')
-        // Partitions with damage are not searched for orphans.
+        // Damaged partitions are not searched for orphans, so do not report "no orphaned objects" if there is damage.
         const isSilent = fence?.state === 'fenced' || (damaged.length > 0 && total.count === 0)
         if (!isSilent) say(orphansText(total, remove))
       }

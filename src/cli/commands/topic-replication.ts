@@ -23,7 +23,7 @@ export interface ReplicationFactorChange {
 const POLL_MS = 500
 const PARTITIONS_PER_REQUEST = 1_000
 
-/** Idempotent: for a partition whose target already has this replication factor, it only waits for the move. */
+/** Changes a topic's replication factor. Idempotent: partitions that are already moving to this factor are only waited for. */
 export async function changeReplicationFactor(
   world: CliContext,
   cluster: Cluster,
@@ -50,7 +50,8 @@ export async function changeReplicationFactor(
 async function plan(cluster: Cluster, { topic, factor }: ReplicationFactorChange): Promise<readonly ReplicaChange[]> {
   const [described] = await describeTopics(cluster, [topic])
   const timeoutMs = cluster.requestTimeoutMs
-  // List reassignments before refreshing metadata, so that a move that ends in between is seen with its target replicas.
+  // List reassignments before refreshing metadata. In the opposite order, a reassignment that finished between the two calls would
+  // leave us with an outdated replica list.
   const moving = await listReassignments(cluster)
   const { nodes, topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const partitions = topics.flatMap(({ name, partitions: all }) => {

@@ -95,7 +95,7 @@ async function cutTransactions(cluster: Cluster, trimmed: readonly Trimmed[]): P
   return trimmed.filter(({ offset }, i) => stable[i]!.offset < offset)
 }
 
-/** Whether the partitions hold markers or aborted records, so that a count of offsets is not a count of records. */
+/** Whether the partitions hold transaction markers or aborted records, in which case there are more offsets than records. */
 async function hasSkippedOffsets(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<boolean> {
   const wanted = trimmed.map((one) => ({ ...one, at: 'end' as const, lagFrom: one.from }))
   const ends = await findOffsets(cluster, wanted)

@@ -39,7 +39,7 @@ interface ListOptions extends KafkaConnectionOptions {
 
 interface AlterOptions extends KafkaConnectionOptions {
   readonly replicationFactor?: string
-  /** commander's name for --no-wait. */
+  /** False if --no-wait is given. */
   readonly wait: boolean
   readonly partitions?: string
   readonly config?: readonly string[]

@@ -157,7 +157,7 @@ async function abortAndWait(
     }
     if (error.error !== 'INVALID_TXN_STATE' && error.error !== 'INVALID_PRODUCER_EPOCH') throw error
     const now = await findTransaction(cluster, id)
-    // The response to an earlier attempt may have been lost.
+    // If this same transaction is now aborted, treat that as success: an earlier attempt may have worked but lost its response.
     if (now?.state.endsWith('Abort') !== true || now.startTimeMs !== found.startTimeMs) {
       throw new Failure(`that transaction of ${id} has ended in the meantime`, { cause: error })
     }
@@ -190,7 +190,7 @@ async function existing(
   throw new Failure(`there is no transactional id ${escapeControlCharacters(id)} (${listAll} lists them)`)
 }
 
-/** `mayMiss` is true if the caller may not query the topic's partitions, so transactions hidden from it may be missing. */
+/** Lists the transactions to show. `mayMiss` is true if ACLs denied access to the topic, so the list may be incomplete. */
 async function listed(
   world: CliContext,
   cluster: Cluster,
@@ -207,7 +207,8 @@ async function listed(
   )
   const open = await openIn(world, cluster, [...ofTopic, ...found.flatMap((one) => one.partitions)])
   const known = new Set(found.map(({ producerId }) => producerId))
-  // A transaction that began or ended while the coordinators were being queried does not count as unlisted.
+  // Find transactions that are open in a partition but unknown to every coordinator. To rule out races, each must have been open both
+  // before and after the coordinators were queried.
   const unlisted = [...open].flatMap(([producerId, partitions]): TransactionView[] => {
     const lasting = partitions.filter((one) =>
       beforeOf

@@ -4,5 +4,5 @@
 export const BOOTSTRAP_ENVIRONMENT = 'CHRONIK_BOOTSTRAP'
 export const COMMAND_CONFIG_ENVIRONMENT = 'CHRONIK_COMMAND_CONFIG'
 export const HTTP_ENVIRONMENT = 'CHRONIK_CLUSTER_HTTP'
-/** The same variable that the nodes read. */
+/** The environment variable with the path of the HTTP bearer token file. Nodes read the same variable. */
 export const TOKEN_ENVIRONMENT = 'CHRONIK_HTTP_TOKEN_FILE'

@@ -27,13 +27,13 @@ import { Failure } from '../../base/failure.ts'
 import type { SecretReader } from '../options/secret.ts'
 import { retry, type RetryLoop } from '../../env/retry.ts'
 
-/** The timeout of a quick GET if there are other nodes to try. Nodes serve status from memory. */
+/** The short timeout for a GET when there are other nodes to try. It suffices because nodes serve status from memory. */
 const QUICK_TIMEOUT_MS = 2000
 
-/** Requests are retried for this many times `--timeout`, which outlasts an election or a node restart. */
+/** Requests are retried for this multiple of `--timeout`, which is longer than an election or a node restart takes. */
 const TIMEOUTS_TO_RETRY = 3
 const RETRY_MS = 250
-/** Limits the attempts until some node has responded, because a broken connection then likely means a wrong address or protocol. */
+/** The maximum number of attempts while no node has responded yet. It is low because the address or protocol is probably wrong. */
 const UNANSWERED_ATTEMPTS_MAX = 3
 
 /** No node served the request. A later attempt may succeed. */
@@ -55,7 +55,7 @@ export interface AdminRequestOptions {
 }
 
 interface ChangeOptions extends AdminRequestOptions {
-  /** False for a change that must not be applied twice. It is then retried only if the last attempt certainly had no effect. */
+  /** False if the request is not idempotent. Such a request is retried only if the previous attempt certainly had no effect. */
   readonly isRepeatable?: boolean
 }
 
@@ -106,7 +106,7 @@ interface ErrorBody {
   readonly node?: number
 }
 
-/** An operation under `/cluster` is named by the rest of its path, such as `drain`. */
+/** Extracts the operation name from a path: `/cluster/drain` gives `drain`. */
 type NameIn<Path> = Path extends `/cluster/${infer Name}` ? Name : never
 type Get<Name extends string> = OperationAt<'GET', `/cluster/${Name}`>
 type Post<Name extends string> = OperationAt<'POST', `/cluster/${Name}`>
@@ -144,7 +144,7 @@ export class AdminClient {
     return new AdminClient(world, timeoutMs, { addresses, entry })
   }
 
-  /** Not retried if it is a command's first request, so that a wrong address is reported at once. */
+  /** Fetches the cluster status. By default, the first request of a command is not retried, so a wrong address fails at once. */
   status({ once = !this.#hasResponded }: AdminRequestOptions = {}): Promise<ClusterStatus> {
     return this.#retrying(() => this.#request<ClusterStatus>('GET', ''), { once })
   }
@@ -185,12 +185,12 @@ export class AdminClient {
     return this.#retrying(() => this.#request<Losses>('GET', '/losses'))
   }
 
-  /** Not retried. Call it after `losses`, which has found a responding node. */
+  /** Accepts the given data loss, without retries. Call `losses` first, so that a responsive node is already selected. */
   acceptLoss(request: LossRequest): Promise<AcceptedLosses> {
     return this.#request<AcceptedLosses>('POST', '/accept-loss', request)
   }
 
-  /** Sends a GET under `/cluster`. It gets the full timeout because the node queries other nodes. */
+  /** Sends a GET under `/cluster` with the full timeout, because the receiving node may have to query other nodes. */
   query<Name extends NameIn<PathOf<'GET'>>>(
     name: Name,
     fields: QueryOf<Get<Name>>,
@@ -226,7 +226,7 @@ export class AdminClient {
     this.#addresses = [...this.#addresses, ...others.filter((one) => !known.has(hostPort(one)))]
   }
 
-  /** Sends a POST under `/cluster`, and follows a response that names another node to send it to. */
+  /** Sends a POST under `/cluster`, following redirects to other nodes. */
   change<Name extends NameIn<PathOf<'POST'>>>(
     name: Name,
     body: BodyOf<Post<Name>>,
@@ -340,7 +340,7 @@ export class AdminClient {
     return code === 'UNAUTHORIZED' && !hasShown ? LOGIN_HINT : message
   }
 
-  /** Asks the node at `through` for the HTTP address of `nodeIdType`. Returns undefined if it is not known. */
+  /** Asks the node at `through` for the HTTP address of node `nodeId`. Returns undefined if the address is not known. */
   async #addressOf(through: Address, nodeId: number): Promise<Address | undefined> {
     const outcome = await this.#requestFrom(through, { method: 'GET', path: '' })
     if (outcome.kind !== 'answer') return undefined
@@ -353,7 +353,7 @@ export class AdminClient {
 const METADATA_PATH = '/metadata'
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
 
-/** Every version's router reports a route that it lacks in these words. */
+/** Whether the node lacks the requested route. All Chronik versions use the same error message for an unknown route. */
 function isUnknownRoute({ code, message }: ErrorBody): boolean {
   return code === 'NOT_FOUND' && message.startsWith(`there is no ${CLUSTER_PATH}/`)
 }

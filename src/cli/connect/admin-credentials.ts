@@ -24,7 +24,7 @@ export interface HttpTarget {
   readonly timeoutMs: number
 }
 
-/** The nodes and credentials that the options, the environment and the command config name. */
+/** Resolves the HTTP addresses, credentials and timeout from the options, the environment and the --command-config file. */
 export async function httpTarget(world: AdminCliContext, access: AdminConnectionOptions): Promise<HttpTarget> {
   const timeoutMs = parsePositiveNumber(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
   const config = await commandConfigOf(world, access)
@@ -72,7 +72,7 @@ export async function resolveHttpCredentials(
   { scheme, config }: Pick<HttpAddresses, 'scheme'> & { readonly config: CommandConfig | undefined },
 ): Promise<HttpRequestCredentials> {
   const { tls: trust, login: sasl } = config?.connection ?? {}
-  // An OAuth token is meant for the Kafka listener.
+  // Ignore an OAUTHBEARER login, because its token is meant for the Kafka listener and not for the HTTP API.
   const login = sasl?.mechanism === 'OAUTHBEARER' ? undefined : sasl
   const encrypts = scheme === undefined ? trust !== undefined : scheme === 'https'
   const tls = encrypts ? { tls: trust ?? {} } : {}

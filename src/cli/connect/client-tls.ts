@@ -1,4 +1,4 @@
-// The keystore and truststore that a client properties file names.
+// Loads the keystore and truststore configured in a client properties file.
 
 import { usageError } from '../../base/failure.ts'
 import type { ConnectTls } from '../../env/tls.ts'
@@ -39,7 +39,7 @@ export const JAVA_TLS_PROPERTIES: readonly string[] = [
   'ssl.trustmanager.algorithm',
 ]
 
-/** Redacts a property name for an error message: a line that lacks its separator is parsed with the secret as part of the name. */
+/** Redacts a property name for an error message. If a line lacks its `=`, the secret value is parsed as part of the name. */
 export const redactPropertyName = (name: string): string =>
   name.replace(/(password|secret|auth\.token|user\.info).+/s, '$1…')
 

@@ -63,7 +63,7 @@ export async function withCluster<T>(
   try {
     // Fail at once if no bootstrap server responds. Later requests retry while a node is briefly down.
     await cluster.refresh([]).catch((error: unknown) => {
-      // The node may have died during this request, and another bootstrap address may respond.
+      // Retry once if the connection was lost, because another bootstrap server may still respond.
       if (error instanceof RequestError && error.fault === 'lost') return cluster.refresh([])
       throw error
     })
@@ -115,7 +115,7 @@ export function resolveBootstrapServers(
 export function parseTimeOptionMs(text: string, place: string, { env }: Pick<CliContext, 'env'>): number {
   const found = parsePointInTime(text, { nowMs: env.clock.nowMs(), offsetMs: localOffsetMs })
   if (!found.ok) throw usageError(`${place}: ${found.message}`)
-  // Negative timestamps have special meanings in Kafka.
+  // Clamp to 0, because negative timestamps have special meanings in Kafka.
   return Math.max(0, found.timeMs)
 }
 

@@ -16,13 +16,13 @@ const FLAGS = {
 export interface ClientErrorContext {
   /** The bootstrap addresses. */
   readonly where: string
-  /** Whether one of them has responded. */
+  /** Whether any bootstrap server has responded. */
   readonly isConnected: boolean
   readonly usesTls: boolean
   readonly usesSasl: boolean
   /** Formats a suggested command line that targets the same cluster. */
   readonly suggest: (words: string) => string
-  /** Overrides the option names in hints, for a second cluster that other options select. */
+  /** The option names to use in hints. Set by commands that connect to a second cluster with different options. */
   readonly flags?: typeof FLAGS
 }
 

@@ -93,11 +93,11 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
   }
 }
 
-/** Properties that only librdkafka has. It takes their values verbatim, without Java's escapes. */
+/** Matches librdkafka-only properties. Their values are read verbatim, without Java's backslash escapes, as librdkafka does. */
 const VERBATIM_PROPERTY = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
 
 function propertiesIn(path: string, bytes: Uint8Array) {
-  // Java saves properties files as Latin-1.
+  // Fall back to Latin-1, the encoding in which Java saves properties files.
   const whole = tryDecodeTextFile(bytes) ?? Buffer.from(bytes).toString('latin1')
   const lines = whole.split(/\r\n|\r|\n/)
   try {
@@ -111,7 +111,7 @@ function propertiesIn(path: string, bytes: Uint8Array) {
   }
 }
 
-/** Rejects unknown security properties, which must not be ignored silently. Other unknown properties only tune other clients. */
+/** Rejects unknown security properties, because ignoring them could be unsafe. Other unknown properties are ignored. */
 function checkName(path: string, name: string): void {
   if (KNOWN.includes(name) || !/^(ssl|sasl|security|enable\.ssl)\./.test(name)) return
   if (JAVA_TLS_PROPERTIES.includes(name) || LOGIN_TIMING.test(name)) return

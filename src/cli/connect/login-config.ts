@@ -15,7 +15,7 @@ export const OAUTH_PROPERTIES = {
   urlEncode: ['sasl.oauthbearer.header.urlencode'],
   authorities: ['https.ca.location'],
   classes: ['sasl.login.callback.handler.class', 'sasl.oauthbearer.jwt.retriever.class'],
-  /** Accepted and ignored: the URL implies the method, and this client does not inspect tokens. */
+  /** Properties that are accepted but ignored: the method follows from the URL, and this client does not inspect token claims. */
   implied: ['sasl.oauthbearer.method', 'sasl.oauthbearer.scope.claim.name', 'sasl.oauthbearer.sub.claim.name'],
 } as const
 export type OAuthSetting = keyof typeof OAUTH_PROPERTIES

@@ -87,7 +87,7 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
   const url = URL.parse(setting('url'))
   if (url?.protocol === 'file:') {
     const file = decodeURIComponent(url.pathname)
-    // Read for each authentication, because another program renews it.
+    // Re-read the token file for each authentication, because an external program may have renewed the token.
     const token = async (): Promise<string> => textOfFile(await read(file), file).trim()
     await token()
     return token

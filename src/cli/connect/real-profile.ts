@@ -10,7 +10,7 @@ export async function applyProfile(args: readonly string[]): Promise<void> {
   const isTyped = args[0] === 'completion'
   const own = isTyped ? args.slice(0, -1).filter((arg) => arg !== '--') : args
   const named = profileNameOf(own, environment)
-  // `start` reads node settings from the environment, and `profile` lists all profiles, so neither applies one.
+  // Skip commands that do not connect to a cluster as a client.
   if (named === undefined || ['start', 'dev', 'profile', 'help'].includes(args[0] ?? '')) return
   const world = { environment, workingDirectory: process.cwd(), disk: new NodeDisk() }
   Object.assign(environment, await profileEnvironmentVariables(named, world))

@@ -108,7 +108,7 @@ export function consumePlanOf(topics: readonly string[], given: ConsumeOptions, 
   }
 }
 
-/** The parts that are printed for a person to read. */
+/** Returns the record parts (key, value) that are printed, and for which a format hint is shown if they are binary. */
 function hintedParts(given: ConsumeOptions): RecordPart[] {
   const { quiet, exec, json, printKeys, keySeparator, format } = given
   if (quiet === true || exec !== undefined) return []
@@ -180,7 +180,7 @@ export function parseConsumePosition(text: string, option: string, world: CliCon
   throw usageError(`${option}: expected beginning, end, an offset or a date, but got ${text}`)
 }
 
-/** `listCommand` is suggested if no topic matches. */
+/** Returns the partitions to consume. If no topic matches --regex, the error suggests running `listCommand`. */
 export async function partitionsToConsume(
   cluster: Cluster,
   plan: ConsumePlan,
@@ -222,7 +222,10 @@ function patternOf(text: string): RegExp {
   }
 }
 
-/** Resolves each partition's start position. If `isolation` is omitted, `last` counts open transactions but not aborted ones. */
+/**
+ * Resolves each partition's start position. For "last N records" without `isolation`, records of open transactions are counted and
+ * aborted records are not.
+ */
 export async function resolveStartPositions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

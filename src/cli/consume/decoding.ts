@@ -1,4 +1,4 @@
-// `chronik consume --decode`: replaces framed keys and values with their JSON. What cannot be decoded stays as it is, and is reported.
+// `chronik consume --decode`: converts keys and values that carry a schema id to JSON. Undecodable data is left unchanged and reported.
 
 import { Failure } from '../../base/failure.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
@@ -39,7 +39,10 @@ export class ConsumeDecoding {
     return new ConsumeDecoding(world, await RecordSchemas.open(world, given), parts)
   }
 
-  /** Fails if the registry is unavailable or denies access, so that none of the records is committed or accepted. */
+  /**
+   * Decodes the records. Throws if the registry is unavailable or denies access, so that the caller does not commit or acknowledge
+   * them.
+   */
   async decode(records: readonly ConsumedRecord[]): Promise<PrintedRecord[]> {
     const printed: PrintedRecord[] = []
     while (printed.length < records.length) {

@@ -1,4 +1,5 @@
-// `chronik consume --key-format` and `--value-format`: prints what Kafka's standard serializers wrote, and points out binary output.
+// `chronik consume --key-format` and `--value-format`: decodes data written by Kafka's standard serializers, and suggests a format if
+// the output is binary.
 
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
@@ -10,13 +11,13 @@ import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 
 const WARNINGS_MAX = 10
-/** Only the first records are examined for a hint, so that a long output is not slowed down. */
+/** Only this many records are checked for binary data to suggest a format for, so that long output is not slowed down. */
 const HINTED_RECORDS = 10
 
 export class ConsumeFormats {
   readonly #world: Pick<CliContext, 'say'>
   readonly #formats: KeyValueFormats
-  /** The printed parts for which a hint may still be given. */
+  /** The record parts (key, value) for which no format has been given or suggested yet. */
   readonly #unhinted: Set<RecordPart>
   #printed = 0
   #failed = 0

@@ -1,4 +1,4 @@
-// Tests `chronik consume --group` when it is blocked by the open transaction of an application that was killed after sending offsets.
+// Tests `chronik consume --group` while a killed application's open transaction has pending offset commits for the group.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// A member of a group cannot start while an open transaction holds offsets of that group (KIP-447). A killed application leaves
-// such a transaction behind for up to its timeout, so `chronik consume --group` says why it prints nothing.
+// Explains why `chronik consume --group` prints nothing while an open transaction has pending offset commits for the group (KIP-447).
+// If the application was killed, the wait lasts until its transaction times out.
 
 import { Failure } from '../../base/failure.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
@@ -16,7 +16,7 @@ export class PendingOffsetsWait {
   #sinceMs: number | undefined
   #hasSaid = false
 
-  /** `listCommand` lists the cluster's open transactions. */
+  /** `listCommand` is the command line, suggested in messages, that lists open transactions. */
   constructor(world: CliContext, plan: ConsumePlan, groupId: string, listCommand: string) {
     this.#world = world
     this.#plan = plan

@@ -19,7 +19,7 @@ export interface QueueNoticeOptions {
 
 export class QueueNotices {
   readonly #options: QueueNoticeOptions
-  /** The topics in which the group will start at the end, until that has been announced. */
+  /** Topics that the group has not read before and will start at the end of. Cleared once the user has been told. */
   #newTopics: readonly string[] = []
   readonly #reportedReasons = new Set<string>()
 
@@ -28,8 +28,8 @@ export class QueueNotices {
   }
 
   /**
-   * Finds the topics that the group has not read yet. Call it before joining. Unlike plain `chronik consume`, a share group skips
-   * existing records.
+   * Finds the topics that the group has not read yet, so that the user can be told that their existing records are skipped. Call it
+   * before joining the group.
    */
   async findNewTopics(): Promise<void> {
     const { cluster, groupId, partitions } = this.#options
@@ -38,7 +38,7 @@ export class QueueNotices {
       const reset = configs.find(({ name }) => name === 'share.auto.offset.reset')
       if (reset?.isDefault !== true) return
     } catch (error) {
-      // A worker need not have an ACL for configs. Joining the group reports any other problem.
+      // Skip the notice if the configs cannot be read, since a worker may lack that ACL. Other problems surface when it joins the group.
       if (error instanceof KafkaError) return
       throw error
     }
@@ -48,7 +48,10 @@ export class QueueNotices {
     this.#newTopics = [...new Set(partitions.map(({ topic }) => topic))].filter((one) => !known.has(one))
   }
 
-  /** A script may produce as soon as it sees the message, so it is printed only when every start offset is stored. */
+  /**
+   * Tells the user that existing records are skipped. Waits until all start offsets are stored, so that records produced after the
+   * message are certain to be delivered.
+   */
   async announceStart(): Promise<void> {
     const { world, groupId, partitions, startEarliest } = this.#options
     const topics = this.#newTopics
@@ -72,7 +75,7 @@ export class QueueNotices {
     }
   }
 
-  /** Undefined if the request fails; the worker's own requests report why. */
+  /** Fetches the share group's offsets. Returns undefined on failure, because the worker's own requests will report the error. */
   async #offsets(): Promise<SharePartitionProgress[] | undefined> {
     try {
       return await findShareOffsets(this.#options.cluster, this.#options.groupId)

@@ -59,7 +59,6 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
 test('records produced after a worker has announced its start are delivered', async () => {
   await cluster.create('late', { partitions: 2 })
   await chronik.out('produce late', { input: 'old\n' })
-  // A group that exists also starts at the end of a topic that is new to it.
   await chronik.out('group reset-offsets old --share --topic jobs --to-latest --execute')
   const { timers } = cluster.simulation.host('script').boot()
   for (const group of ['fresh', 'old']) {

@@ -16,7 +16,7 @@ import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { type QueueNoticeOptions, QueueNotices } from './queue-notices.ts'
 
-/** EX_DATAERR of sysexits.h. Shells, interpreters and crashes do not exit with it by accident. */
+/** The exit code with which a program rejects a record: EX_DATAERR of sysexits.h, which shells and crashes do not produce by accident. */
 export const REJECT_EXIT_CODE = 65
 
 const POLL_MS = 200
@@ -51,7 +51,7 @@ export class ShareWorker {
     this.#consumer = new ShareConsumer(cluster, {
       groupId: share.groupId,
       topics: [...new Set(partitions.map(({ topic }) => topic))],
-      // A record that is acquired and never processed would use up one of its deliveries.
+      // Acquire no more records than requested, because an acquired but unprocessed record wastes one of its delivery attempts.
       exact: share.command !== undefined || plan.max < Infinity,
       renewLocks: true,
     })
@@ -79,7 +79,7 @@ export class ShareWorker {
     const { world, plan, share } = this.#options
     while (this.#deliveries < plan.max && !world.output.isClosed) {
       if (this.#stoppedAtMs !== undefined) {
-        // A calling script must not mistake a partial result for a complete one.
+        // Fail if --until-end was interrupted, so that a calling script does not assume that the queue is empty.
         if (plan.untilEnd) throw new Failure('stopped before the queue was empty')
         return
       }
@@ -174,7 +174,7 @@ export class ShareWorker {
     )
   }
 
-  /** Records that other workers hold, or that wait for a retry, count as unfinished. */
+  /** Whether the share group has no lag. Records that other workers have acquired, or that await redelivery, count as lag. */
   async #isDrained(): Promise<boolean> {
     const { cluster, share, partitions } = this.#options
     const offsets = await findShareOffsets(cluster, share.groupId)
@@ -183,7 +183,10 @@ export class ShareWorker {
     return partitions.every((partition) => lags.get(clientPartitionKey(partition)) === 0)
   }
 
-  /** The first signal lets the current record finish; a second one gives up. */
+  /**
+   * Handles a stop signal. The first signal lets the current record finish. A second kills the running program or closes the
+   * connections.
+   */
   #stop(): void {
     const { world, cluster } = this.#options
     const nowMs = world.env.clock.monotonicMs()

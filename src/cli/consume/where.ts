@@ -19,7 +19,7 @@ interface Condition {
   readonly part: RecordPart
   readonly text: string
   readonly filter: FieldFilter
-  /** The records that passed untested, because that part failed to decode. */
+  /** The number of records that were let through untested because their key or value failed to decode. */
   undecodable: number
 }
 
@@ -35,7 +35,10 @@ export class WhereFilter {
     ]
   }
 
-  /** A key or value that failed to decode passes, because it may be a match. Every condition sees and counts every record. */
+  /**
+   * Whether the record meets all conditions. An undecodable key or value counts as a match. All conditions are evaluated, without
+   * short-circuiting, to keep their statistics complete.
+   */
   matches(record: PrintedRecord): boolean {
     let passes = true
     for (const condition of this.#conditions) {
@@ -51,7 +54,7 @@ export class WhereFilter {
     return passes
   }
 
-  /** One line for each condition that could not test some records. Unless `quiet`, also for one that matched nothing. */
+  /** Returns a warning for each condition that could not test some records and, unless `quiet`, for each that matched nothing. */
   notes(quiet: boolean): string[] {
     return this.#conditions.flatMap((condition) => noteOf(condition, quiet) ?? []).map(escapeControlCharacters)
   }
@@ -65,7 +68,7 @@ export class WhereFilter {
   failIfUndecoded(): void {
     const encoded = this.#conditions.filter(({ filter }) => filter.counts.encoded > 0)
     if (encoded.length === 0) return
-    // A binary number can begin like a schema id. If other binary records have no schema id, that is the likelier cause.
+    // A binary number can look like a schema id header. If some binary records had no such header, suggest a format option first.
     const part = encoded.find(({ filter }) => filter.counts.binary > 0)?.part
     throw new Failure(
       part === undefined
@@ -89,7 +92,8 @@ function noteOf({ part, text, filter, undecodable }: Condition, quiet: boolean):
   const { tested, noField, notComparable, notJson, binary, encoded } = counts
   const untested = noField + notComparable + notJson + binary + encoded + undecodable
   const name = `${OPTIONS[part]} ${shellWord(text)}`
-  // Optional fields and tombstones are normal.
+  // In quiet mode, do not warn if some records were tested and the rest merely lack the field, as is normal for optional fields and
+  // tombstones.
   if (quiet && untested === (tested > 0 ? noField : 0)) return undefined
   if (untested === 0) {
     if (matched > 0 || example === undefined) return undefined

@@ -95,7 +95,7 @@ export async function callSupervisor(
       { method: 'POST', path: PATH, body: { ...request, token }, timeoutMs: TIMEOUT_MS },
     )
     const answer = tryParseJson(body)
-    // Another program now uses the port.
+    // An unexpected response means that the supervisor is gone and another program now uses its port.
     if (status !== 200 || typeof answer !== 'object' || answer === null) return undefined
     const { error } = answer as Answer
     if (error === undefined) return answer

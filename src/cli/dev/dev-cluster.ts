@@ -32,7 +32,7 @@ export interface DevNodeReport extends DevNodeStatus {
 }
 
 const READY_MS_MAX = 500
-/** When SIGKILL follows SIGTERM. A node stops within 1.8 s by itself, and the whole cluster must be gone within 2 s. */
+/** The delay between SIGTERM and SIGKILL. A node's own shutdown can take 1.8 s, but the whole cluster must exit within 2 s. */
 const KILL_AFTER_MS = 1500
 
 export class DevCluster {

@@ -12,7 +12,7 @@ class Bench {
   readonly node: DevNode
   readonly said: string[] = []
   readonly logged: string[] = []
-  /** What happened to processes, in order. */
+  /** The events of the fake processes, in order. */
   readonly trace: string[] = []
   refusal: string | undefined
   /** Whether the process obeys SIGTERM; SIGKILL always ends it. */

@@ -10,7 +10,7 @@ export interface LayoutOptions {
   readonly nodes: number
   /** The absolute path of the cluster's directory. */
   readonly directory: string
-  /** The ports of node 1. The other nodes use the following ports. */
+  /** The ports of node 1. Node N uses each port plus N - 1. */
   readonly kafkaPort: number
   readonly raftPort: number
   readonly httpPort: number
@@ -81,8 +81,8 @@ export function startArguments(
 const REPORTS = 'chaos.reports.dir'
 
 /**
- * Adds `chaos.reports.dir` to the settings of every node, unless the user has set it. It points next to the cluster's directory, so
- * that the console shows `chronik chaos` reports by default.
+ * Adds `chaos.reports.dir` to every node's settings, unless the user has set it. The default is `chaos-reports` next to the cluster's
+ * directory, so that the console shows `chronik chaos` reports.
  */
 export function withChaosReportsDir(
   sets: readonly string[],
@@ -112,7 +112,10 @@ const decided = [
   'broker.rack',
 ]
 
-/** The nodes' environment: the supervisor's own, minus the variables that would contradict their arguments. */
+/**
+ * Returns the environment for node processes: the supervisor's environment without the variables that would conflict with a node's
+ * arguments.
+ */
 export function nodeEnvironment(
   ours: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {

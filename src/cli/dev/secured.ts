@@ -6,7 +6,7 @@ import { ADMIN_USER, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { bootstrapOf, type NodeLayout } from './layout.ts'
 
-/** Relative to the cluster's directory. */
+/** The directory with certificates and secrets, relative to the cluster's directory. */
 export const SECURE_DIRECTORY = 'secure'
 const DAYS = 3_650
 
@@ -16,7 +16,7 @@ export interface DevSecurityFiles {
   readonly configOf: (node: NodeLayout) => string
 }
 
-/** Creates any missing certificates and secrets. The cluster then stays secured, so a later start cannot disable authentication. */
+/** Creates any missing certificates and secrets. Once they exist, every later start of this cluster also enables authentication. */
 export async function ensureDevSecurityFiles(
   directory: string,
   nodes: readonly NodeLayout[],

@@ -55,10 +55,10 @@ interface PartOptions extends Pick<SyncOptions, 'namesPending'> {
 
 const NOTHING: SyncResult = { count: 0, problems: [] }
 
-/** Topics were promoted while a round was reading the clusters. */
+/** Thrown if topics were promoted (made writable) during a metadata sync, so that the sync starts over. */
 class PromotedDuringSync extends Error {}
 
-/** Copies one part once, unless the link is complete. Whatever the operator can fix is thrown as a Failure. */
+/** Syncs one kind of metadata (ACLs, quotas or schemas) once, unless the link is complete. Throws operational errors as Failure. */
 export async function syncMetadataPart(
   world: LinkCliContext,
   given: LinkCommandOptions,
@@ -73,7 +73,8 @@ export async function syncMetadataPart(
     if (completion.note(states, sourceClusterId)) return NOTHING
     const { promoted, isFinished } = phasesOf(states.topics, sourceClusterId)
     let hasChanged = false
-    // Check for a promotion before each change, because a source that was down may respond after a failover.
+    // Check before each write that no topic has been promoted meanwhile, because a delayed response from the source may arrive after
+    // a failover.
     const beforeChange = async (): Promise<void> => {
       if ((await topicPhases(scope)).promoted.length !== promoted.length) throw new PromotedDuringSync()
       hasChanged = true
@@ -84,7 +85,7 @@ export async function syncMetadataPart(
     try {
       return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })
     } finally {
-      // A promotion may have ended IMPORT mode just before this round entered it again.
+      // This sync may have put the registry back into IMPORT mode after a concurrent promotion, so end that mode again.
       if (hasChanged && (await topicPhases(scope)).isFinished) await endRegistryImportMode(world, given, scope)
     }
   } catch (error) {

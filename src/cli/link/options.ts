@@ -111,7 +111,7 @@ function selectionOf({ topic = ['*'], exclude = [] }: LinkCommandOptions): strin
   return sha256Text(JSON.stringify([sorted(topic), sorted(exclude)]))
 }
 
-/** A message for each pattern of the option that matches no topic of the source. */
+/** Returns a warning for each --topic or --exclude pattern that matches no topic in the source cluster. */
 export async function unmatchedPatterns(
   given: LinkCommandOptions,
   option: 'topic' | 'exclude',
@@ -170,14 +170,17 @@ export function withDestination<T>(
 ): Promise<T> {
   return withCluster(world, given, (destination) =>
     action(destination).catch((error: unknown) => {
-      // A failed request may have gone to either cluster, so the usual hints could mislead.
+      // Report these errors without connection hints, because the failed request may have gone to either cluster.
       const isFinal = error instanceof LinkError || error instanceof RequestError
       throw isFinal ? new Failure(error.message, { cause: error }) : error
     }),
   )
 }
 
-/** Connects to both clusters and runs `action`. The source never gets this cluster's credentials, and has no default address. */
+/**
+ * Connects to the source and destination clusters and runs `action`. The source's address must be given explicitly, and the
+ * destination's credentials are never sent to the source.
+ */
 export async function withBothClusters<T>(
   world: LinkCliContext,
   given: LinkCommandOptions,
@@ -226,7 +229,7 @@ export async function withBothClusters<T>(
   }
 }
 
-/** Fails at once if the cluster is down, but once connected retries long enough to outlast a node restart. */
+/** Fetches the cluster id. Fails at once if no connection can be made; later failures are retried, to survive a node restart. */
 async function clusterIdOf(cluster: Cluster): Promise<string | null> {
   await cluster.anyConnection()
   const limits = { timeoutMs: cluster.requestTimeoutMs }

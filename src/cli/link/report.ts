@@ -35,7 +35,7 @@ export function namesText(names: readonly string[]): string {
   return names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }
 
-/** A paragraph in which equal messages share a line; empty without remarks. */
+/** Formats remarks as a titled paragraph with one line per distinct message. Returns '' if there are no remarks. */
 export function remarksText(title: string, remarks: readonly TopicRemark[]): string {
   const lines = Array.from(
     Map.groupBy(remarks, ({ message }) => message),
@@ -64,7 +64,7 @@ export const remarksOf = (problems: readonly LinkProblemSummary[], severity: 'er
     .filter((one) => (one.severity === 'error') === (severity === 'error'))
     .map((one) => remarkWithoutTopic(problemText(one)))
 
-/** Groups in-memory problems by message. Unlike a stored report, the result lists every name. */
+/** Groups problems by kind, severity and message. Each group lists all affected names, without truncation. */
 export function groupLinkProblems(problems: readonly LinkProblem[]): LinkProblemSummary[] {
   const groups = Map.groupBy(problems, ({ kind, severity, message }) => `${kind} ${severity} ${message}`)
   return Array.from(groups.values(), (same) => {

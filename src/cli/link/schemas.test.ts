@@ -1,4 +1,4 @@
-// The security settings of --from-config are applied or refused, and no refusal shows a secret. Nothing is sent.
+// Tests that each registry security setting in --from-config is either applied or rejected, and that no error reveals a secret.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,6 @@
-// Follows the source's schema registry. While topics are linked, this cluster's registry stays in IMPORT mode, so that no client takes an
-// id which the source may still assign. The ledger records that, so that a promotion or a failover knows to end it.
+// Copies schemas from the source's registry. While topics are linked, the destination's registry stays in IMPORT mode, so that its
+// clients cannot take ids that the source may still assign. The link ledger (the link's stored state) records this mode, so that a
+// promotion or failover ends it.
 
 import { Failure, usageError } from '../../base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'

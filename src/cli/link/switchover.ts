@@ -132,13 +132,16 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
   })
 }
 
-/** Returns the partial result of an unfinished promotion, so that `finish` can report what was done before it fails. */
+/** Returns the partial result of a `PromotionUnfinished` error, so that completed work can be reported. Rethrows other errors. */
 function unlessUnfinished(error: unknown): PromotionResult {
   if (error instanceof PromotionUnfinished) return error.result
   throw error
 }
 
-/** Copies `parts`, only compares the other kinds of metadata, and returns what differs from the source. */
+/**
+ * Syncs the kinds of metadata in `parts`, and only compares the other kinds. Returns warnings about remaining differences from the
+ * source.
+ */
 async function copyMetadata(
   world: LinkCliContext,
   given: LinkCommandOptions,
@@ -163,7 +166,7 @@ async function copyMetadata(
   return [...remarksOf(all, 'error'), ...remarksOf(all, 'warning'), ...remarks]
 }
 
-/** Returns the kinds of metadata that the link has been copying. A promotion completes only those, even if --skip is not repeated. */
+/** Returns the kinds of metadata that the running link copied. Promotion syncs only these, so the user need not repeat --skip. */
 async function followedParts(given: LinkCommandOptions, scope: LinkScope): Promise<SyncedPart[]> {
   if (given.fromRegistry === undefined && isPartCopied(given, 'schemas') && (await isRegistryInImportMode(scope))) {
     throw usageError(
@@ -221,7 +224,7 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
   })
 }
 
-/** Warns of metadata that may be missing because a source's link is not reporting. */
+/** Returns warnings that metadata may be missing, for each source whose link process has stopped reporting or never reported. */
 function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): TopicRemark[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
   const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs))
@@ -249,7 +252,7 @@ interface Outcome {
   readonly missing: readonly TopicRemark[]
 }
 
-/** Prints the outcome, and then opens the schema registry if no topic of the source is still linked. */
+/** Prints the outcome. Then ends the schema registry's IMPORT mode, unless some of the source's topics are still linked. */
 async function finish(
   world: LinkCliContext,
   given: LinkCommandOptions,
@@ -259,7 +262,7 @@ async function finish(
   const { groups, problems } = result
   const missing = [...outcome.missing, ...remarksOf(problems, 'error')]
   const unfinished = Array.from(result.unfinished, ([topic, message]) => ({ topic, message }))
-  // The topics' statuses just before the promotion, which include the reasons why partitions stopped.
+  // Compute the statuses as if the promotion were still in progress, so that they include why any partition had stopped copying.
   const statuses = result.promoted.map((link) =>
     linkStatusOf({ ...link, phase: LinkPhase.promoting }, world.env.clock.nowMs()),
   )

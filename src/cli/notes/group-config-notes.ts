@@ -17,7 +17,7 @@ export interface GroupConfigChange {
 
 const OPT_IN = 'errors.deadletterqueue.group.enable'
 
-/** Runs after the change is applied, so a check that fails, for instance for lack of an ACL, just yields no note. */
+/** Returns warnings about a config change that was just applied. A check that fails, for example for lack of an ACL, is skipped. */
 export async function groupConfigNotes(change: GroupConfigChange): Promise<string[]> {
   const notes = [groupNotes, deadLetterNotes].map((check) =>
     check(change).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-// What an accepted loss means for transactions and groups, beyond the lost records.
+// Warnings for `chronik cluster accept-loss` about the effects of data loss on transactions, groups and schemas.
 
 import type { PartitionName } from '../../admin/loss-admin.ts'
 import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'

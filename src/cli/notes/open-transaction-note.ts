@@ -1,4 +1,4 @@
-// The note with which `topic describe` and `group describe` point to an open transaction.
+// The note about open transactions that `topic describe` and `group describe` print.
 
 import type { LsoBlockedPartition } from '../../client/transactions/held-partitions.ts'
 import { plural } from '../terminal/amounts.ts'

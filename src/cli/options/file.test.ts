@@ -31,7 +31,7 @@ async function refused(name: string, content: string | Uint8Array, message: RegE
   })
 }
 
-/** The text in the various ways in which editors save it. */
+/** Returns the text in each of the encodings and line endings that editors produce. */
 function savings(text: string): Record<string, Uint8Array> {
   const windows = text.replaceAll('\n', '\r\n')
   return {

@@ -34,7 +34,6 @@ test('a line that 0.2.0 skipped and that cannot be applied is reported, and does
     'group.consumer.assignors': 'com.example.Assignor',
     'group.share.assignors': 'com.example.Assignor',
     'group.consumer.session.timeout.ms': '10000',
-    // Kafka 4.1 accepts these two.
     'group.share.partition.max.record.locks': '10000',
     'share.coordinator.snapshot.update.records.per.snapshot': '1000',
     'transaction.state.log.segment.bytes': '1024',

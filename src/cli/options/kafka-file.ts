@@ -33,7 +33,7 @@ export function translateServerProperties(properties: readonly Property[], name:
     const text = one.text.trim()
     const other = otherMeaning[key]
     if (!looksLikeConfigName(key)) {
-      // Report only the line number, because the line may be part of a password or key meant to continue the previous line.
+      // Report only the line number, because the line may be a fragment of a multi-line password or key.
       notes.add(`line ${line}`, 'it is not name=value; a value continues only after a backslash')
     } else if (properties.findLast((later) => later.name === key) !== one) {
       notes.add(`${key} (line ${line})`, 'it is set again below, and the last value is used')
@@ -75,7 +75,7 @@ class Notes {
   }
 }
 
-/** Kafka settings that need no note, because they are translated below or hold for every node. */
+/** Kafka settings that are not reported as ignored, because they are translated below or every Chronik node behaves that way. */
 const handledElsewhere: ReadonlySet<string> = new Set([
   'broker.id',
   'log.dir',

@@ -1,5 +1,5 @@
-// The lines of a server.properties that version 0.2.0 skipped, because it lacked their features. A node that started with them must start
-// after its upgrade too, so one that can't be applied is reported, and its setting keeps the default.
+// Handles the server.properties settings that version 0.2.0 ignored. A node that has them must still start after an upgrade, so an
+// invalid value causes a warning and the default is used.
 
 import { groupDefaultConfigs, groupDefaultsProblem } from '../../base/config/group-default-configs.ts'
 import { parseConfig } from '../../base/config/parse.ts'
@@ -17,7 +17,10 @@ export function isLenientSetting(key: string): boolean {
   return PREFIXES.some((prefix) => key.startsWith(prefix))
 }
 
-/** Translates the lenient settings of `content`, and deletes those that can't be applied. Returns the reasons, by setting. */
+/**
+ * Normalizes the settings in `content` for which invalid values are tolerated, and deletes the invalid ones. Returns the reason for
+ * each deleted setting.
+ */
 export function applyLenientSettings(content: Map<string, string>): Map<string, string> {
   const skipped = new Map<string, string>()
   const skip = (key: string, problem: string): void => {
@@ -32,7 +35,7 @@ export function applyLenientSettings(content: Map<string, string>): Map<string, 
     if (parsed.ok) content.set(key, text)
     else skip(key, parsed.message)
   }
-  // The defaults are mutually consistent, so every problem names a setting from the file.
+  // Drop conflicting group settings one at a time until the rest is valid. This terminates because the defaults are consistent.
   for (;;) {
     const problem = groupDefaultsProblem((name) => Number(content.get(name) ?? groupDefaultConfigs[name].default))
     const key = problem?.split(' ').find((word) => content.has(word))
@@ -41,7 +44,7 @@ export function applyLenientSettings(content: Map<string, string>): Map<string, 
   }
 }
 
-/** Kafka ignores the case of the policy, and also takes the class names of its assignors. */
+/** Normalizes values that Kafka also accepts: the migration policy in any case, and assignors given as Java class names. */
 function translated(key: string, text: string): string {
   if (key === 'group.consumer.migration.policy') return text.toLowerCase()
   if (!key.endsWith('.assignors')) return text

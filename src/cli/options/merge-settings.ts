@@ -141,7 +141,7 @@ function textOf(value: unknown, place: string): string {
 function validate(key: string, { text, place }: SettingValue): void {
   const parsed = parseConfig(key, definitionOf(key), text)
   if (parsed.ok) return
-  // Drop the key from the message if `place` already names it. Flags and variables have other names, so they keep it.
+  // Avoid naming the key twice: remove it from the message if `place` already ends with it.
   const named = place.endsWith(key) ? parsed.message.replace(` for configuration ${key}`, '') : parsed.message
   throw usageError(`${place}: ${named}`)
 }

@@ -1,4 +1,4 @@
-// Security settings from every source are enforced or refused, and no message quotes a secret.
+// Tests that each security setting, whatever its source, is either enforced or rejected, and that no message reveals a secret.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

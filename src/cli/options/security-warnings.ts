@@ -8,7 +8,7 @@ import { shellWord } from '../terminal/shell-words.ts'
 const KEY_FILE_CONFIG = /(?:^|\.)ssl\.(?:keystore|key)\.location$/
 const UNENCRYPTED_KEY = /-----BEGIN (?:RSA |EC )?PRIVATE KEY-----(?!\s*Proc-Type)/
 
-/** Paths in `config` are absolute. */
+/** Returns warnings about risky security settings. File paths in `config` must be absolute. */
 export async function securityWarnings(
   config: Readonly<Record<string, string | undefined>>,
   read: SecretReader,
@@ -37,7 +37,7 @@ async function exposesKey(path: string, read: SecretReader): Promise<boolean> {
     const { text, worldReadable } = await read(path)
     return worldReadable && UNENCRYPTED_KEY.test(text)
   } catch (error) {
-    // The node reports a keystore that it can't read, with the listener that needs it.
+    // Ignore an unreadable keystore here, because node startup reports it with the name of the affected listener.
     if (error instanceof DiskError) return false
     throw error
   }

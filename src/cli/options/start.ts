@@ -32,7 +32,7 @@ export interface StartOptions {
   readonly rack: string | undefined
   /** The number of shards. Defaults to one. */
   readonly shards?: number | 'auto'
-  /** The explicitly set broker configs, by Kafka's name, except those that the fields above hold. */
+  /** The explicitly set broker configs, keyed by Kafka config name. Excludes those that have their own field in this interface. */
   readonly config: Readonly<Record<string, string>>
   readonly log: { readonly level: LogLevel; readonly json: boolean }
 }
@@ -41,7 +41,7 @@ export interface StartOptions {
 export interface StartCluster extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
   /** An absolute path, or one relative to the working directory. */
   readonly secretFile: string | undefined
-  /** See ClusterOptions. */
+  /** Comma-separated ids of permanently lost data directories that this node's empty directory replaces. */
   readonly lostDirectory: string | undefined
 }
 
@@ -76,7 +76,7 @@ const heldElsewhere = [
   'broker.rack',
 ]
 
-/** `inContainer` words listener errors for a user who started a container; see `parseListeners`. */
+/** Builds the start options from the merged settings. If `inContainer` is true, listener errors suggest container options. */
 export function startOptions(gathered: MergedSettings, inContainer = false): StartOptions {
   const of = (key: string): SettingValue => gathered.get(key) ?? defaultOf(key)
   const portBase = Number(of('port.base').text)

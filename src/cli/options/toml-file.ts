@@ -24,7 +24,7 @@ export async function parseTomlFile(path: string, text: string): Promise<unknown
         return parse(whole)
       } catch (other) {
         if (!(other instanceof TomlError)) throw other
-        // If the first attempt failed only on conflicting dotted names, the second got further and has the real error.
+        // If the original error was only a dotted-name conflict that quoting resolved, report the error from parsing the rewritten text.
         if (isRepeated(error) && (other.line > error.line || !isRepeated(other))) last = other
       }
     }
@@ -40,7 +40,7 @@ function why(message: string, line: string): string {
   const [, name = '', value = ''] = /^\s*([^=#]+?)\s*=\s*(.*?)\s*$/.exec(line) ?? []
   const key = looksLikeConfigName(name) ? name : 'name'
   if (message.startsWith(REPEATED)) return `${key === name ? key : 'this name'} is given twice`
-  // Hide the value if the name is unknown or only the tail of a dotted name, because it may be a password.
+  // Do not show the value of a password setting, or of an unrecognized setting, which might be a password.
   const isSecret = (findSetting(name)?.definition.type ?? 'password') === 'password'
   const shown = isSecret ? 'the value' : redactedConfigValue(value)
   const bare = isSecret ? '…' : shown.replaceAll(/^["'“”„‘’]+|["'“”„‘’]+$/g, '')

@@ -1,4 +1,4 @@
-// Tests that a name and longer names that it is a prefix of can coexist in one TOML file, whatever surrounds them.
+// Tests that a TOML file can set both a name and a longer name with that prefix, such as `http` and `http.api`.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -75,7 +75,7 @@ export class ProduceEncoding implements InputEncoder {
       }
       const batch = records.slice(start, end)
       let failure: Failure | undefined
-      // Each failure truncates the batch, so the last failure is the one on the earliest line.
+      // A failure truncates the batch, so a later failure is always on an earlier line and replaces the previous one.
       for (const target of this.#targets) failure = (await this.#replace(batch, target)) ?? failure
       yield batch
       if (failure !== undefined) throw failure

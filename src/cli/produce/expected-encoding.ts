@@ -1,5 +1,5 @@
-// Warns when `chronik produce` sends plain text to a topic whose consumers expect a schema or binary keys. The evidence is a subject
-// named after the topic, or the topic's newest records. Producing depends on neither: what cannot be read in time gives no warning.
+// Warns when `chronik produce` sends plain text to a topic that seems to hold encoded data, judging by its registry subjects and its
+// newest records. The check is best effort: if a lookup fails or times out, there is no warning.
 
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'

@@ -1,5 +1,5 @@
 // `chronik produce --transaction`: writes the whole input in one transaction, so that `read_committed` consumers see all of it or
-// nothing. It commits in one place, and only after the input has ended and every record is acknowledged.
+// nothing. The commit happens only after the input has ended and every record is acknowledged.
 
 import { Failure } from '../../base/failure.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'
@@ -31,8 +31,8 @@ const TIMEOUT_MS_MIN = 60_000
 /** The default of transaction.max.timeout.ms. */
 const TIMEOUT_MS_MAX = 900_000
 /**
- * The throughput assumed for the timeout. It is far below that of a healthy cluster, but no lower, because a killed run blocks
- * consumers until the timeout.
+ * The throughput assumed when deriving the transaction timeout from the input size. It is conservative, but a still lower value would
+ * make a killed run block consumers for longer.
  */
 const BYTES_PER_MS = 1000
 const STOPPED = 'stopped before the commit'
@@ -55,7 +55,7 @@ class TransactionRun {
   readonly #timeoutMs: number
   readonly #producer: TransactionalProducer
   readonly #sender: InputSender
-  /** Rejects with the reason to give up before the commit. */
+  /** Rejected, with the reason, to cancel the transaction before it commits. */
   readonly #cancelled = Promise.withResolvers<never>()
   #stoppedAtMs: number | undefined
 
@@ -137,7 +137,7 @@ class TransactionRun {
     if (this.#stoppedAtMs !== undefined) throw new Failure(STOPPED)
   }
 
-  /** Aborts if that is still possible, and returns the message for the user. */
+  /** Aborts the transaction unless the outcome of its commit is unknown, and returns the error to show to the user. */
   async #giveUp(error: unknown): Promise<unknown> {
     this.#sender.stop()
     const describe = this.#plan.suggest('transaction describe', this.#id)
@@ -172,13 +172,16 @@ class TransactionRun {
     return true
   }
 
-  /** Waits for the markers, so that a consumer that a script starts next sees the last stable offset past these records. */
+  /**
+   * Waits until the transaction markers are written, so that a `read_committed` consumer started right after this command is not
+   * blocked.
+   */
   async #awaitMarkers(): Promise<void> {
     if (this.#stoppedAtMs !== undefined) return
     try {
       await untilMarkersWritten(this.#cluster, this.#id)
     } catch (error) {
-      // The transaction's outcome is certain by now, and must not be reported as a failure.
+      // Only warn, because the transaction has already been committed or aborted and the command must not report a different outcome.
       if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
       this.#world.say('warning: consumers may see the end of the transaction only after a delay')
     }

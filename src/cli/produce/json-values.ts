@@ -11,7 +11,10 @@ export interface JsonText {
 const LENGTH_MAX = 64 * 1024 * 1024
 
 export class JsonObjectSplitter {
-  /** Whether each line is one object, so that a malformed line does not swallow others. Undefined until the first line decides. */
+  /**
+   * True if the input has one object per line (JSON Lines), so a malformed line cannot affect later ones. Undefined before the first
+   * line.
+   */
   #byLine: boolean | undefined
   /** True while inside a top-level array. */
   #inList = false

@@ -1,5 +1,5 @@
-// Tests that JSON lines yield the same records however the file was saved, and that errors name the line. Plain lines are bytes
-// unless they are trimmed.
+// Tests that JSON lines yield the same records in any file encoding, that errors name the line, and that plain lines are sent as raw
+// bytes unless --trim is given.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -41,8 +41,8 @@ interface LineReader {
 }
 
 /**
- * Yields the records of `input` in batches. Throws a `Failure` that names the line. `remark` is called once for each kind of input
- * that is accepted as is but may be a mistake.
+ * Yields the records of `input` in batches. Throws a `Failure` with the line number for invalid input. `remark` is called to warn
+ * about valid but suspicious input, once per kind.
  */
 export async function* inputRecords(
   input: AsyncIterable<Uint8Array>,
@@ -78,7 +78,7 @@ async function* parsedRecords(
   if (isCut?.() !== true) yield reader.end()
 }
 
-/** Whether no input can be invalid in this format. Otherwise an input file is validated before anything is sent. */
+/** Whether every possible input is valid in this format, so that an input file needs no validation pass. */
 export function acceptsAnyInput({ kind, keySeparator, trim }: InputFormat): boolean {
   return kind === undefined && !trim && keySeparator === undefined
 }

@@ -1,5 +1,5 @@
-// Finds where a CSV table begins and ends. Spreadsheets put titles above a table and totals below it. A wrong guess would drop or invent
-// a record, so whatever can be read in two ways is refused, with the line and the option that settles it.
+// Finds where a CSV table begins and ends, since spreadsheets put titles above tables and totals below. A wrong guess would drop or
+// add a record, so ambiguous input is rejected with its line number and the option that resolves the ambiguity.
 
 import { Failure } from '../../base/failure.ts'
 import type { CsvRow } from './csv.ts'
@@ -13,7 +13,7 @@ export const isBlankRow = ({ cells }: CsvRow): boolean => cells.every((cell) => 
 /** A comment, or the fence of a Markdown code block. */
 const isComment = ({ cells }: CsvRow): boolean => cells.length === 1 && /^(# |```)/.test(cells[0]!)
 
-/** Also matches dates, times and currency amounts. */
+/** Whether a cell looks numeric. Dates, times and currency amounts count as numeric. */
 const isNumeric = (cell: string): boolean => /^[^\p{L}\d]*\d[^\p{L}]*$/u.test(cell)
 
 /** The columns that hold only numbers, up to the first empty row after the data. */
@@ -32,13 +32,13 @@ export function numericColumns(rows: readonly CsvRow[]): readonly number[] {
   })
 }
 
-/** Whether the row has only text, including in columns that otherwise hold numbers. */
+/** Whether the row looks like a header: it has no numeric cells, and has text in every otherwise numeric column. */
 const namesNumbers = (row: CsvRow, numeric: readonly number[]): boolean =>
   numeric.length > 0 && numeric.every((i) => (row.cells[i] ?? '') !== '') && !filled(row).some(isNumeric)
 
 /**
- * Throws `Failure` if another row could be the header. `isProse` tells whether a row's commas are followed by spaces, as in `Initech,
- * Inc.`.
+ * Throws `Failure` if another row could also be the header. `isProse` returns true for a row that looks like a sentence because its
+ * commas are followed by spaces.
  */
 export function checkHeader(header: CsvRow, rows: readonly CsvRow[], isProse: (row: CsvRow) => boolean): void {
   const at = rows.indexOf(header)
@@ -51,7 +51,7 @@ export function checkHeader(header: CsvRow, rows: readonly CsvRow[], isProse: (r
   const uncommented = below.find((row) => !isBlankRow(row) && !isComment(row))
   if (isComment(header) && uncommented !== undefined) throw ambiguous(header, uncommented)
   if (next === undefined || filled(next).some(isNumeric)) return
-  // The header may itself be a title that has as many cells as the table below it.
+  // Check whether `header` is really a title as wide as the table, and the next row is the real header.
   const rest = below.slice(below.indexOf(next) + 1)
   const isSetOff = next !== below[0] && rest[0] !== undefined && !isBlankRow(rest[0])
   const isFull = filled(next).length >= filled(header).length
@@ -72,7 +72,7 @@ function isTitle(
   if (body.filter(({ cells }) => cells.length > 1).length * 2 <= body.length) return false
   const wide = title.filter((row) => filled(row).length > 1 && !isProse(row))
   if (title.length > TITLE_ROWS_MAX || wide.length > 1) return false
-  // A spreadsheet pads a title with delimiters; a file of one column has none there.
+  // Spreadsheets pad a title row with delimiters to the table's width. Unpadded rows may instead be data of a single-column file.
   const isPadded = title.every(({ cells }) => cells.length >= header.cells.length)
   if (!isPadded && isProse(header)) return false
   return (

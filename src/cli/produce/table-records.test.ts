@@ -151,7 +151,6 @@ test('any cell content survives a round trip', () => {
       )
       const text = written.join('\n')
       const { values } = read(text, { headerLine: 1, lastLine: Infinity })
-      // Without the options, the result is the same or a refusal.
       try {
         assert.deepEqual(read(text).values, values)
       } catch (error) {

@@ -46,7 +46,7 @@ const NO_DELIMITER = '\0'
 /** The number of lines from which the header and the delimiter are detected. */
 const LINES_LOOKED_AT = 30
 
-/** Excel's `sep=;`. */
+/** Matches the first line with which Excel declares the delimiter, such as `sep=;`. */
 const SEPARATOR_LINE = /^"?sep=(.)"?$/i
 
 export class CsvRecordReader {
@@ -117,7 +117,7 @@ export class CsvRecordReader {
     const isColumn = above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlankRow(row))
     // A single column of numbers like 1,50 must not be read as a two-column table with a title.
     const isDecimal = delimiter === ',' && isColumn && header?.cells.every((cell) => /^\d+$/.test(cell))
-    // In a single column, a value may end with what looks like a delimiter.
+    // If the header has one cell, the table has one column, so parse it again without a delimiter.
     const isSingle = this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlankRow)
     if (isDecimal === true || isSingle) {
       rows = this.#read(lines, NO_DELIMITER)
@@ -140,7 +140,7 @@ export class CsvRecordReader {
 
   #headerAt(line: number, lines: readonly Line[], delimiter: string) {
     const isOneColumn = this.#format.delimiter === undefined && lines[0]?.text.includes(delimiter) === false
-    // A quoted name may continue on the next line.
+    // An odd number of quotes means that a quoted column name continues on the next line.
     const isOpen = (lines[0]?.text.split('"').length ?? 1) % 2 === 0
     const rows = this.#read(lines, isOneColumn && !isOpen ? NO_DELIMITER : delimiter)
     const [header] = rows
@@ -235,7 +235,7 @@ function delimiterScore(lines: readonly { readonly text: string }[], delimiter: 
       else counts.set(width, (counts.get(width) ?? 0) + lineCount)
     } catch (error) {
       if (!(error instanceof Failure)) throw error
-      // The quoting is invalid from here on, either with this delimiter or with any.
+      // After a quoting error, count all remaining lines against this delimiter.
       others += lines.length - i
       break
     }
@@ -246,8 +246,8 @@ function delimiterScore(lines: readonly { readonly text: string }[], delimiter: 
 }
 
 /**
- * The first row that names every column in which something follows. Each row above it is a single cell, or is set off by
- * an empty row. `checkHeader` decides whether those are a title.
+ * Finds the header: the first row that has a name for every column used by later rows. `checkHeader` then decides whether the rows
+ * above it are a title.
  */
 function headerOf(rows: readonly CsvRow[]): CsvRow | undefined {
   for (const [i, row] of rows.entries()) {
@@ -262,7 +262,7 @@ function headerOf(rows: readonly CsvRow[]): CsvRow | undefined {
   return undefined
 }
 
-/** Whether a supposed header looks like data. A column may be named 2026 or 38, but rarely the first one, and never 1,50. */
+/** Whether a candidate header looks like data: its first cell is a number, or any cell is a decimal such as 1,50. */
 function isData({ cells }: CsvRow): boolean {
   const names = cells.filter((cell) => cell !== '')
   return /^[\d.,+-]+$/.test(names[0] ?? '') || names.some((name) => /^[+-]?\d+[.,]\d+$/.test(name))

@@ -21,7 +21,7 @@ const moveCells = ({ topic, partition, replicas, target, bytes }: Move): Cell[] 
 const rest = (listed: number, total: number): string =>
   total > listed ? `... and ${total - listed} more; --all lists them\n` : ''
 
-/** `12 partitions, 1.3 GB to copy at 50.0 MB/s, about 26 s left` */
+/** Formats reassignment progress, such as `12 partitions moving, 1.3 GB to copy at 50.0 MB/s, about 26 s left`. */
 export function progressText(progress: ReassignmentProgress): string {
   const { partitions, blocked, obstacle, bytesRemaining, bytesPerSecond, secondsRemaining } = progress
   const rate = bytesPerSecond > 0 ? ` at ${bytesText(bytesPerSecond)}/s` : ''

@@ -42,7 +42,7 @@ const THROTTLE_CONFIG = 'chronik.reassignment.max.bytes.per.second'
 /** The minimum rate in bytes per second. A lower one probably means that the user forgot the unit. */
 const THROTTLE_MIN = 1_000
 
-/** Bytes per second; null for `off`. */
+/** Parses --throttle into bytes per second. Returns null for `off`. */
 export const parseThrottle = (text: string): number | null => parseRate(text, '--throttle')
 
 export function parseRate(text: string, flag: string): number | null {
@@ -107,7 +107,7 @@ export class ReassignmentWatcher {
     })
   }
 
-  /** Calls `check` every `outageBackoffMs` until it returns undefined. Any text that it returns is shown as progress. */
+  /** Calls `check` every `pauseMs` until it returns undefined. Any text that it returns is shown as progress. */
   async poll(check: () => Promise<string | undefined>, pauseMs = POLL_MS): Promise<void> {
     const { clock, timers } = this.#world.env
     const report = new ProgressReport(this.#world)

@@ -1,4 +1,4 @@
-// Finds the schema registry of the cluster whose Kafka port a command talks to.
+// Finds the schema registry that belongs to the cluster given by --bootstrap.
 
 import { isLoopback } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http-client.ts'
@@ -8,12 +8,12 @@ import { type KafkaConnectionOptions, commandConfigOf, resolveBootstrapServers }
 import type { CliContext } from '../cli-context.ts'
 import { RegistryClient } from './registry-client.ts'
 
-/** The Kafka ports of the nodes whose HTTP ports are the default of `--http`. */
+/** The Kafka ports of a default development cluster, whose HTTP addresses are the default of `--http`. */
 const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
 
 /**
- * Returns undefined if the registry's address is unknown. The default --http is trusted only for a local development cluster, because
- * another cluster's schema ids would mean other schemas.
+ * Opens the cluster's schema registry, or returns undefined if its address is unknown. The default --http address is used only with a
+ * local development cluster, because it could otherwise reach a different cluster's registry.
  */
 export async function registryOfCluster(
   world: CliContext,

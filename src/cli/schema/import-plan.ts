@@ -1,5 +1,5 @@
-// Plans a schema import and predicts what the registry would refuse. It parses schemas as the registry does, against a table of the
-// registry's future contents, and asks the registry about what only it knows: ACLs, modes, retired ids and limits.
+// Plans a schema import and predicts which items the target registry would reject. Schemas are validated locally; the registry is
+// asked to check ACLs, modes, retired ids and limits.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { ImportVerdict } from '../../schema-registry/commands/commands.ts'
@@ -130,7 +130,7 @@ function changedConfigs(
         if (name === 'alias' && !isSubject) {
           throw new RegistryError('invalidConfig', 'Only a subject can have an alias.')
         }
-        // `validateFields: false` has no effect, but keeps the body non-empty if the only setting is an unknown one that is turned off.
+        // `validateFields: false` is a no-op that prevents an "empty config" error when the only setting is unknown and disabled.
         const body = JSON.stringify({ validateFields: false, ...config, [name]: value })
         config = parseConfigBody(body).config
       } catch (error) {
@@ -145,8 +145,8 @@ function changedConfigs(
 }
 
 /**
- * Asks the target which items it would refuse. Returns undefined if its version or feature level is too old, and the import then
- * reports refusals as they occur.
+ * Asks the target registry which versions and configs it would reject. Returns undefined if the registry is too old to support this
+ * check.
  */
 async function askRegistry(
   target: RegistryClient,
@@ -194,7 +194,7 @@ class Budget {
     this.#freeBytes = limits.freeBytes
   }
 
-  /** Returns the limit that the version would exceed. Otherwise charges it to the budget and returns undefined. */
+  /** Returns an error message if the version would exceed a limit. Otherwise deducts it from the budget and returns undefined. */
   spend(one: SubjectVersion): string | undefined {
     const { subject } = one
     if (Buffer.byteLength(one.schema) > this.#limits.schemaBytes) return exceeds('schema.bytes')

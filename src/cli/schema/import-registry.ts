@@ -60,7 +60,7 @@ export async function importRegistry(
   if (options.dryRun) return result
   await options.beforeChange?.()
 
-  // In IMPORT mode no client can take an id that is yet to be imported.
+  // IMPORT mode stops clients from registering schemas, which could take ids that the import still needs.
   await mode.enter()
   const refused: SkippedImportItem[] = []
   try {
@@ -98,7 +98,7 @@ function refusal({ skipped }: PlannedImport, mode: ImportMode): Failure {
   )
 }
 
-/** Sends the plan. Unforeseen refusals, as after a concurrent change, are added to `refused` and do not stop the rest. */
+/** Imports the planned versions and configs. Items that the registry rejects are added to `refused`, and the import continues. */
 async function sendPlan(
   target: RegistryClient,
   { versions, configs }: PlannedImport,
@@ -121,7 +121,10 @@ async function sendPlan(
   }
 }
 
-/** Reserves the skipped ids, because records that carry one would otherwise be decoded with whichever new schema got that id. */
+/**
+ * Reserves the ids of skipped versions. Otherwise a new schema could get such an id, and old records would be decoded with the wrong
+ * schema.
+ */
 async function reserveSkippedIds(
   target: RegistryClient,
   skipped: readonly SkippedImportItem[],
@@ -200,7 +203,7 @@ function intoContext(contents: RegistryContents, prefix: string): RegistryConten
   if (other !== undefined) {
     throw new Failure(`the source has contexts of its own (${other.subject}); import it without --context`)
   }
-  // `:.:name` refers to the source's default context, which becomes the target context.
+  // Strip the explicit default-context prefix `:.:` from references, so that they resolve within the target context.
   const moved = (subject: string): string => subject.replace(/^:\.:/, '')
   const scoped = [...configs].filter(([scope]) => contextPrefixOf(scope) === '')
   const emptyContexts = [...configs.keys()].filter((scope) => contextPrefixOf(scope) !== '')

@@ -23,7 +23,10 @@ export type VersionImportStatus =
   | { readonly kind: 'missing' | 'present' | 'conflict'; readonly version: SubjectVersion }
   | { readonly kind: 'refused'; readonly problem: string }
 
-/** Yield to the event loop after this many parses, because a link parses in the process that also copies records. */
+/**
+ * Yield to the event loop after this many parses, so that parsing does not stall a cluster link that copies records in the same
+ * process.
+ */
 const PARSES_PER_TURN = 10
 
 export class ImportTable {
@@ -60,7 +63,7 @@ export class ImportTable {
     let version = { ...one, schema: text }
     if (owner !== undefined) {
       if (!(await this.#isSameSchema(version, owner))) return { kind: 'conflict', version: owner }
-      // An id must map to a single text, so use the text that the id already has.
+      // The id already has an equivalent schema. Reuse that schema's exact text, because one id must map to one text.
       version = { ...one, schema: owner.schema, references: owner.references }
       if (!isSameContent(version, owner)) return { kind: 'conflict', version: owner }
     }

@@ -1,4 +1,5 @@
-// The registry access for `consume --decode` and `produce --schema`: fetches schemas with their references, and owns the codec thread.
+// Fetches schemas and their references for `consume --decode` and `produce --schema`, and owns the worker thread that encodes and
+// decodes records.
 
 import { usageError } from '../../base/failure.ts'
 import { NodeWorkers } from '../../env/node/node-workers.ts'

@@ -145,7 +145,7 @@ export class RegistryClient {
     })
   }
 
-  /** A foreign registry. `userInfo` is `user:password`; `tls` applies to an https URL. */
+  /** Creates a client for an external registry at `url`. `userInfo` is `user:password`; `tls` is used only for https. */
   static at(
     world: AdminCliContext,
     url: URL,
@@ -208,7 +208,8 @@ export class RegistryClient {
           const hint = entry.tls === undefined ? '' : tlsErrorHint(error.message, hints.truststore)
           problems.push(`${hostPort(address)}: ${error.message}${hint}`)
           isTransient ||= isRetriableRefusal(error) || (error instanceof NetError && this.#hasResponded)
-          // Deleting a mode is idempotent, but a repeated deletion of "latest" would delete another version.
+          // Do not retry a DELETE that may have succeeded, because repeating it for "latest" would delete another version. Mode
+          // deletions are idempotent, so they are retried.
           if (method === 'DELETE' && !path.startsWith('/mode') && !changedNothing(error)) {
             throw new Failure(`${problems.join('; ')}; the deletion may or may not have happened`)
           }

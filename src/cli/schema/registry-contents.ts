@@ -97,8 +97,8 @@ class ContentsReader {
   }
 
   /**
-   * Reports a version that was not found, unless it has since been permanently deleted. Some registries list soft-deleted versions
-   * that they do not return.
+   * Adds a version that could not be fetched to `unreadable` if the registry still lists it. Some registries list soft-deleted
+   * versions but do not return them.
    */
   async #noteIfStillListed(subject: string, version: number, path: string): Promise<void> {
     const name = `${subject} version ${version}`

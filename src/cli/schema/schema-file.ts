@@ -14,7 +14,7 @@ export interface SchemaFileOptions {
   readonly normalize?: boolean
 }
 
-/** More than any registry accepts. */
+/** The size limit for standard input. It exceeds the schema size limit of any registry. */
 const INPUT_BYTES_MAX = 4 * 1024 * 1024
 
 export function addSchemaFileArguments(command: Command): Command {
@@ -61,7 +61,10 @@ async function readAll(input: CliContext['input']): Promise<Uint8Array> {
   return Buffer.concat(chunks)
 }
 
-/** Guesses the schema's format. An unclear file is rejected, because an Avro record is also a JSON Schema that accepts everything. */
+/**
+ * Guesses the schema's format, and throws if it is ambiguous. A wrong guess could go unnoticed, because an Avro schema can also parse
+ * as a JSON Schema.
+ */
 function typeOf(file: string, text: string): SchemaType {
   if (/\.avsc$/i.test(file)) return 'AVRO'
   if (/\.proto$/i.test(file) || /^\s*(syntax|edition)\s*=/m.test(text)) return 'PROTOBUF'

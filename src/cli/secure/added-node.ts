@@ -27,7 +27,7 @@ export interface AddedNode {
   readonly number: number
   /** Where the node's directory will be installed. Undefined if the node runs from where it was created. */
   readonly target: string | undefined
-  /** The standalone node whose files got a Raft listener and a cluster secret. */
+  /** The number of a previously standalone node whose config was changed to add a Raft listener and a cluster secret. Undefined if none. */
   readonly changed: number | undefined
 }
 
@@ -42,7 +42,7 @@ interface ExistingNode {
   readonly minInSync: string | undefined
 }
 
-/** If `raftPort` is undefined, the node uses the same Raft port as the others. Throws `Failure`. */
+/** Creates the files for one more node. If `raftPort` is undefined, the node uses the same Raft port as the others. Throws `Failure`. */
 export async function addNode(
   directory: SecureDirectory,
   given: { readonly hosts: readonly string[]; readonly days: number; readonly raftPort: number | undefined },
@@ -87,7 +87,10 @@ export async function addNode(
   return { number, target, changed: last.raft === undefined ? last.number : undefined }
 }
 
-/** The secret is written first, so the config never names a missing file. */
+/**
+ * Adds a Raft listener and a cluster secret to a standalone node's files. Writes the secret first, so the config never names a
+ * missing file.
+ */
 async function addRaftListener(directory: SecureDirectory, node: ExistingNode, port: number): Promise<void> {
   const path = directory.nodePath(node.number)
   if ((await directory.readNodeFile(node.number, SECRET_FILE)) === undefined) {

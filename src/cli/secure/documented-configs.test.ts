@@ -1,4 +1,4 @@
-// The TOML examples of the security pages are valid changes to the configuration that `chronik secure init` writes.
+// Tests that the TOML examples in the security docs are valid when applied to the config from `chronik secure init`.
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -30,7 +30,10 @@ export interface SecuredNode {
 export interface SharedSecrets {
   readonly secret: string
   readonly adminPassword: string
-  /** Gives the administrator access while the nodes know no users, as after the loss of a majority of nodes. */
+  /**
+   * The HTTP API's bearer token. It gives the administrator access when user credentials are unavailable, as after losing a majority
+   * of nodes.
+   */
   readonly httpToken: string
 }
 

@@ -1,4 +1,4 @@
-// The data directories of a machine's shards. Shard 0 has the data directory itself, so a node without shards is already shard 0.
+// The data directories of a machine's shards. Shard 0 uses the data directory itself, and shard N uses its subdirectory `shard-N`.
 
 import { usageError } from '../../base/failure.ts'
 import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
@@ -9,13 +9,16 @@ export const shardDirectory = (dataDir: string, index: number): string =>
   index === 0 ? dataDir : `${dataDir}/shard-${index}`
 
 export interface StoredShards {
-  /** The shards that may hold replicas, by index, with their node ids where known. Removed nodes are left out, except shard 0. */
+  /**
+   * Maps the index of each shard that may hold replicas to its node id, if known. Shards removed from the cluster are omitted, except
+   * shard 0.
+   */
   readonly nodeIds: ReadonlyMap<number, number | undefined>
   /** The member file of shard 0, if it has one. */
   readonly file: MemberFile | undefined
 }
 
-/** Fails with DiskError or StoreError. */
+/** Finds the shards that have data in `dataDir`. Throws DiskError or StoreError. */
 export async function readStoredShards(disk: Disk, dataDir: string): Promise<StoredShards> {
   const file = await readMemberFile(disk, dataDir)
   const hasLogs = async (path: string) => (await directoryEntryNames(`${path}/logs`, disk)).length > 0
@@ -34,7 +37,7 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
         `${path} belongs to another cluster than ${dataDir}; mount the right directory, or move this one away`,
       )
     }
-    // Also check shard 0's list, because a node that was down during its removal does not know of it.
+    // Also use shard 0's list of removed nodes, because a shard that was removed while down has no record of its own removal.
     const removed = [...own.list.removed, ...(file?.list.removed ?? [])]
     if (own.nodeId !== null && !removed.includes(own.nodeId)) nodeIds.set(index, own.nodeId)
   }

@@ -11,7 +11,7 @@ import { RAFT_PORT } from '../options/cluster.ts'
 import type { NodeOptions } from '../options/start.ts'
 import { shardDirectory, type StoredShards } from './directories.ts'
 
-/** Shards are nodes of a cluster, even on a single machine. */
+/** The options of a machine with shards. `cluster` is required, because the shards form a cluster even on a single machine. */
 export type MachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
 
 /** The memory that one shard needs: a node's default memory budgets plus its heap. */
@@ -22,15 +22,18 @@ const STANDALONE_HOST = '127.0.0.1'
 const PORT_MAX = 65_535
 const REGISTRY_ADDRESS = 'chronik.schema.registry.address'
 
-/** One shard per whole core, if memory allows. The cluster's node limit must fit three machines or all founders, plus a replacement. */
+/**
+ * The shard count for `--shards auto`: one per core, limited by memory and by this machine's share of the cluster's node limit. The
+ * share allows for max(3, `founders`) machines plus one replacement.
+ */
 export function autoShardCount({ cores, memoryBytes }: Resources, founders: number): number {
   const share = MEMBERS_MAX / (Math.max(3, founders) + 1)
   return Math.max(1, Math.floor(Math.min(cores, memoryBytes / SHARD_MEMORY_BYTES, share)))
 }
 
 /**
- * A standalone machine gets Raft listeners on loopback, and `secret`, which keeps other local processes out. Fails with Failure if the
- * shards can't run with these options.
+ * Returns the validated options for a machine with shards. On a standalone machine, the shards use Raft over loopback and
+ * authenticate each other with `secret`. Throws Failure if the options are invalid.
  */
 export function machineOptions(
   given: NodeOptions,
@@ -55,7 +58,7 @@ export function machineOptions(
   return options
 }
 
-/** The Raft addresses in `--join` and `--peers`, which may both list this machine too. */
+/** Returns the Raft addresses in `--join` and `--peers`, excluding this machine's own. */
 function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
   const own = raftAddressOf(nodeId, cluster)
   return [...(cluster.join ?? []), ...(cluster.peers ?? [])].filter((one) => !isSameAddress(one, own))
@@ -63,7 +66,8 @@ function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
 
 function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void {
   const local = new Set(nodeIds.values())
-  // Ignore unknown members on loopback, because a local shard may have been admitted before it recorded its id.
+  // Look for a member on another machine. An unknown member on loopback is probably a local shard that joined but has not stored its
+  // id yet.
   const remote = file?.list.members.find(
     ({ nodeId, host }) => !local.has(nodeId) && (host !== STANDALONE_HOST || file.peers.length > 1),
   )
@@ -84,7 +88,7 @@ export function shardOptions(
   const { [REGISTRY_ADDRESS]: _, ...config } = first.config
   const own = raftAddressOf(first.nodeId, first.cluster)
   const others = otherMachines(first)
-  // After a lost disk, try other machines first, because shard 0 does not know which directories were replaced earlier.
+  // When replacing a lost disk, join through other machines first, because shard 0 no longer knows which directories were replaced before.
   const seeds = cluster.lostDirectory === undefined ? [own, ...others] : [...others, own]
   return {
     ...first,

@@ -1,5 +1,5 @@
-// The controlled shutdown of a machine. Its shards share one turn in the cluster's stop order, and none transfers its leadership
-// until the cluster can do without all of them.
+// Coordinates the controlled shutdown of a machine's shards. They take one shared position in the cluster's shutdown order, and no
+// shard transfers leadership until all of them can stop safely.
 
 import { machineStopTurn } from '../../peers/stop-order.ts'
 import { StopStage } from '../../server/shard.ts'
@@ -10,7 +10,7 @@ const stageOf = (shards: readonly ShardProcess[]): StopStage =>
 
 export class MachineShutdown {
   readonly #done = Promise.withResolvers<void>()
-  /** Resolves when the shards may stop. Each limits its own wait by `chronik.stop.wait.ms`. */
+  /** Resolves when all shards may stop. Each shard waits at most `chronik.stop.wait.ms`. */
   readonly done = this.#done.promise
   readonly #machine: number
   readonly #onWaiting: ((waitsFor: string) => void) | undefined

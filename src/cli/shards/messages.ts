@@ -35,7 +35,7 @@ export interface ShardStatus {
   /** Absent until the node has started. */
   readonly serving?: ServingShardInfo | undefined
   readonly isRemoved?: boolean
-  /** True if the shard's directory belongs to the wrong cluster. It must not be served (law R6), nor may the other shards' directories. */
+  /** True if the shard's data directory belongs to another cluster. No shard on this machine may then serve (law R6). */
   readonly isWrongCluster?: boolean
   readonly stopTurn?: number
   readonly stopStage?: StopStage
@@ -48,7 +48,7 @@ export type ToShard =
   | { readonly kind: 'start'; readonly spec: ShardSpec }
   /** Sent only to shard 0, which serves HTTP. */
   | { readonly kind: 'machine'; readonly health: readonly ShardHealth[]; readonly others: ShardReadiness }
-  /** `turn` is undefined until every shard has reported its own. */
+  /** Starts a controlled shutdown. `turn` is the machine's position in the shutdown order, undefined until every shard has proposed one. */
   | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: StopStage }
   | { readonly kind: 'stop' }
   | { readonly kind: 'renderMetrics' }

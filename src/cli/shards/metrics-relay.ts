@@ -4,7 +4,7 @@ import type { ShardPage } from '../../admin/metrics/shard-metrics.ts'
 import type { Timer, Timers } from '../../env/env.ts'
 import type { ShardProcess } from './shard-process.ts'
 
-/** Well within Prometheus's default scrape timeout. */
+/** How long to wait for the shards' metrics. It is well below Prometheus's default scrape timeout. */
 export const COLLECT_MS_MAX = 3_000
 
 export class MetricsRelay {
@@ -35,7 +35,7 @@ export class MetricsRelay {
     if (![...this.#pages.values()].includes(undefined)) this.finish()
   }
 
-  /** Responds with the pages that have arrived. */
+  /** Sends shard 0 the metrics received so far, and ends the collection round. */
   finish(): void {
     const pages = [...this.#pages.values()].filter((page) => page !== undefined)
     this.#deadline?.cancel()

@@ -29,7 +29,10 @@ import { COLLECT_MS_MAX } from './metrics-relay.ts'
 
 const POLL_MS = 250
 const HEARTBEAT_MS = 1_000
-/** How long a signalled shard waits for the supervisor's order, because a terminal or systemd signals all processes at once. */
+/**
+ * After a signal, a shard waits this long for its supervisor to coordinate the shutdown, because a terminal or systemd signals all
+ * processes at once.
+ */
 const SIGNAL_GRACE_MS = 2_000
 
 type Link = Pick<ParentLink<FromShard, ToShard>, 'send' | 'exit'>

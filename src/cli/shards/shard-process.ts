@@ -24,7 +24,10 @@ export interface ShardEvents {
 }
 
 const BACKOFF = { firstMs: 100, maxMs: 10_000 }
-/** Counted in the supervisor's one-second ticks, so that a pause of the whole machine does not make a shard look unresponsive. */
+/**
+ * A shard counts as unresponsive after this many one-second ticks without a message. Counting ticks avoids false alarms when the
+ * whole machine is paused.
+ */
 const UNRESPONSIVE_TICKS = 5
 const HUNG_TICKS = 60
 /** After a shard has served for this many ticks, its restart backoff is reset. */
@@ -139,7 +142,8 @@ export class ShardProcess {
     this.#status = status
     this.#nodeId = status.nodeId ?? this.#nodeId
     this.#hasServed ||= status.serving !== undefined
-    // A removed shard 0 keeps running to serve HTTP. Any other shard rejoins as a new node, unless it was removed during this run.
+    // Handle the removal of a shard other than shard 0, which must keep serving HTTP. If the shard was removed while running, stop
+    // it. If it was removed before it started, clear its id so that it rejoins as a new node.
     if (status.isRemoved === true && this.index > 0) {
       if (this.#hasServed) this.retire()
       else this.#nodeId = undefined

@@ -1,4 +1,4 @@
-// How many shards run, on which ports, and which starts are refused.
+// Tests how many shards are started, which ports they use, and which configurations are rejected.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// The supervisor with scripted shards. `verify/shards` runs it with whole nodes.
+// Tests the supervisor with fake shards. `verify/shards` tests it with real nodes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// Supervises the shards of one machine (decision 0051). Every event triggers `#reconcile`, which starts the shards that may run and
-// sends each the state that it needs of the others.
+// Supervises the shards of one machine (decision 0051). Every event triggers `#reconcile`, which starts any shards that are ready to
+// start and relays status between shards.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import { Failure, usageError } from '../../base/failure.ts'
@@ -68,7 +68,7 @@ export class ShardSupervisor {
     return readinessOf(this.#expected).serving
   }
 
-  /** Resolves when the cluster can do without this machine, or `chronik.stop.wait.ms` have passed. */
+  /** Runs the controlled shutdown. Resolves when this machine can stop safely, or after `chronik.stop.wait.ms`. */
   leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
     this.#shutdown ??= new MachineShutdown(this.#first.nodeId ?? 0, onWaiting)
     this.#reconcile()
@@ -134,20 +134,24 @@ export class ShardSupervisor {
     }
   }
 
-  /** Members start at once, since the metadata may need their votes. New shards wait until shard 0 serves. */
+  /**
+   * Starts the shards that are ready. Existing cluster members start at once, because the metadata quorum may need their votes. New
+   * shards wait until shard 0 is serving.
+   */
   #startDue(): void {
     const { options } = this.#plan
     if (this.#first.isDue) this.#start(this.#first, options)
     if (this.#first.nodeId === undefined) return
     const machine = String(this.#first.nodeId)
-    // Let new shards join during a disk replacement, because shard 0 needs every other member to respond, its own shards included.
+    // During a disk replacement, start new shards early, because shard 0 cannot serve until all other members respond, including this
+    // machine's shards.
     const mayJoin = this.#joins === 'open' || (this.#joins === 'unknown' && this.#mayReplaceDisk)
     for (const shard of this.#shards.slice(1)) {
       const { index, nodeId, spec } = shard
       if (shard.isDue && (nodeId !== undefined || mayJoin)) {
         this.#start(shard, shardOptions(options, { index, nodeId, machine }))
       } else if (spec !== undefined && spec.options.machine !== machine) {
-        // Shard 0 has rejoined under a new id. Restart this shard so that it takes that id as its machine.
+        // A machine is identified by shard 0's node id, which has changed. Stop this shard so that it restarts with the new machine id.
         shard.send({ kind: 'stop' })
       }
     }
@@ -209,7 +213,7 @@ export class ShardSupervisor {
   }
 }
 
-/** Suggests one --lost-directory value for all shards, because each names only its own directory but they share the option. */
+/** Combines the directory ids from the shards' errors into one suggested --lost-directory value, because all shards share that option. */
 function lostDirectoriesHint(failures: string, given: string | undefined): string {
   const named = failures.match(/(?<=once with --lost-directory )\S+(?=: )/g) ?? []
   const all = new Set([...(given?.split(',') ?? []), ...named])

@@ -1,4 +1,4 @@
-// The banner names every URL that a client is configured with.
+// Tests that the startup banner shows every URL that clients need.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Waits until a drained node or machine leads nothing that another node could lead.
+// Waits until a drained node or machine has transferred all the partition leadership that it can.
 
 import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import type { AdminClient, AdminCliContext } from '../connect/admin-client.ts'

@@ -11,7 +11,7 @@ import { bannerListeners } from './banner.ts'
 import { containerOf } from './container.ts'
 import { chronikOptions } from '../options/start.ts'
 
-/** The delay before tuning that would only slow down startup. The first clients have connected by then. */
+/** How long after startup to flush the compile cache and tune the garbage collector. Doing so earlier would slow startup. */
 const TUNING_DELAY_MS = 3_000
 
 export function tuneOnceStarted({ timers, log }: Env): Timer {

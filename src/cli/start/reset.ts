@@ -17,7 +17,7 @@ export const LOCK_FILE = 'lock'
 /** A file that every Kafka data directory has. */
 const KAFKA_META_FILE = 'meta.properties'
 
-/** Whether the directory holds a node's data. Throws if it holds Kafka's data, whose topics would appear to be lost. */
+/** Whether the directory holds a node's data. Throws if it is an Apache Kafka data directory, which Chronik cannot read. */
 export async function holdsData(directory: string, disk: Disk): Promise<boolean> {
   const names = await directoryEntryNames(directory, disk)
   if (names.includes(KAFKA_META_FILE) && !names.some(isNodeDataEntry)) {

@@ -29,7 +29,10 @@ export function explainStartFailure(error: unknown, options: NodeOptions, contai
   return message === undefined ? error : new Failure(message, { cause: error })
 }
 
-/** If a port is in use and the data directory is locked, returns the lock error, because the real cause is a node that already runs. */
+/**
+ * Returns the root cause of a startup error. If a port is in use and the data directory is locked too, this node is already running,
+ * so the lock error is returned.
+ */
 export async function startFailureRootCause(
   error: unknown,
   { dataDir }: Pick<NodeOptions, 'dataDir'>,

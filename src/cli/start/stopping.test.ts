@@ -1,4 +1,4 @@
-// Tests the controlled shutdown of a node that waits until the cluster can do without it: first signal, completion, second signal.
+// Tests how signals start, complete and interrupt a node's controlled shutdown.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -16,7 +16,7 @@ export type ExitNow = (code: 0 | 1) => never
 export const STOP_MS_MAX = 1_800
 
 export interface Stoppable {
-  /** The controlled shutdown before `stop`. Resolves when the cluster can do without the node, or when its wait limit expires. */
+  /** Runs the controlled shutdown that precedes `stop`. Resolves when the node can stop safely, or when the wait times out. */
   leave?(): Promise<void>
   stop(): Promise<void>
   /** Resolves with the error if the node fails and cannot continue. */

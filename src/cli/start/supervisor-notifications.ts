@@ -1,10 +1,10 @@
-// Sends status notifications to the supervisor that started the node, so that a systemd unit can have Type=notify.
+// Sends status notifications to systemd, so that the unit can have Type=notify.
 //
-// The node reports ready when it serves, which is when `systemctl restart` returns. It also reports ready after some seconds of
-// waiting for other nodes, because a script that starts machines one by one would otherwise never reach the next.
+// The node reports ready once it serves clients, and `systemctl restart` then returns. It also reports ready after waiting some
+// seconds for other nodes, because a script that starts machines one at a time would otherwise block on the first.
 //
-// It pings the watchdog as long as its event loop runs. A hung disk is no reason to be killed: the node has already transferred its
-// leadership (peers/disk-health.ts), and a new process would wait for the same disk. A failed fsync exits the process anyway.
+// The node pings the watchdog as long as its event loop runs, even if its disk hangs: it has then already transferred its leadership
+// (peers/disk-health.ts), and a restarted process would hang on the same disk. A failed fsync exits the process anyway.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { Clock, Logger, Timer, Timers } from '../../env/env.ts'
@@ -52,7 +52,7 @@ export class SystemdNotifier {
     this.#notify('STOPPING=1')
   }
 
-  /** Records why the shutdown is delayed. The node keeps serving until the cluster can do without it. */
+  /** Records why the shutdown is delayed, for the status shown by systemd. */
   readonly stoppingAfter = (reason: string): void => {
     this.#stopsAfter = reason
   }

@@ -5,7 +5,10 @@ import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { suggestedRerun } from './suggestion.ts'
 
-/** `command` is the running command, which has `--yes`. Fails if there is no terminal, or the answer is no. */
+/**
+ * Asks the user to confirm, and throws if the answer is no. Without a terminal, throws an error that suggests rerunning `command`
+ * with `--yes`.
+ */
 export async function confirm(
   world: Pick<CliContext, 'ask' | 'environment'>,
   {

@@ -3,10 +3,10 @@
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 
 export function shellWord(word: string): string {
-  // zsh expands a leading `=`.
+  // Safe words need no quotes. A leading `=` is not safe, because zsh expands it.
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word
   if (escapeControlCharacters(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`
-  // Control characters must not reach the terminal. Their bytes, unlike \u escapes, do not depend on the locale.
+  // Write control characters as \x byte escapes, so that they do not reach the terminal. Unicode escapes would depend on the locale.
   const escaped = word.replaceAll(/[^]/gu, (one) => {
     if (escapeControlCharacters(one) === one && !`'\\!`.includes(one)) return one
     return Buffer.from(one).toString('hex').replaceAll(/../g, '\\x$&')

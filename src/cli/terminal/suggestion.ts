@@ -1,5 +1,5 @@
-// The commands that messages suggest. A suggestion is pasted, so it must address the same cluster and the same target as the command
-// that was run. Build every suggestion here, never by hand.
+// Builds the command lines that messages suggest. Users paste them, so each must address the same cluster and target as the command
+// that was run. Always build suggestions with these functions.
 
 import type { Command, Option } from 'commander'
 import {
@@ -103,12 +103,13 @@ export function suggestedRerun(world: World, command: Command, ...more: readonly
 }
 
 /**
- * Returns the option for a selector. A variable becomes an option, because it may have been set for this command only. A profile has
- * already set its variables.
+ * Returns the flag and value that select the cluster, if set. A value from an environment variable is also written as a flag, because
+ * the variable may have been set for this one command only. This covers profiles too, since they set variables.
  */
 function selecting(world: World, given: ClusterSelection, selector: Selector): string[] {
   const { key, flag } = selector
-  // A login in --command-config overrides the token's variable, but would not override --token-file.
+  // Credentials in --command-config take precedence over the token variable. Passing that token as --token-file would reverse the
+  // precedence, so omit it.
   const isOverridden = key === 'tokenFile' && given.commandConfig !== undefined
   const variable = 'variable' in selector ? world.environment[selector.variable] : undefined
   const value = given[key] ?? (isOverridden ? '' : (variable ?? ''))

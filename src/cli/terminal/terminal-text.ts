@@ -1,5 +1,5 @@
-// Clients choose group names, client ids, principals and config values, and error messages quote them. All text that a command prints
-// passes through here, so that none of it can control the terminal.
+// Escapes control characters in everything that a command prints. Output contains names and values chosen by clients, which must not
+// be able to control the terminal.
 
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -7,7 +7,7 @@ import type { CliContext } from '../cli-context.ts'
 /** Keeps line feeds and tabs. JSON keeps its meaning, because control characters become JSON escapes. */
 export const sanitizeForTerminal = (text: string): string => text.replaceAll(/[^\n\t]+/g, escapeControlCharacters)
 
-/** Sanitizes all text that the command prints. Output written as bytes, which is the records of `consume`, stays unchanged. */
+/** Wraps the context so that all printed text is sanitized. Output written as bytes, such as the records of `consume`, is unchanged. */
 export function withTerminalText<World extends CliContext>(world: World): World {
   const { output, say, progress, ask, askSecret } = world
   return {

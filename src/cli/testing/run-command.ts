@@ -58,7 +58,7 @@ export interface CommandRunSetup {
 
 export type RunCommand = (args: string | readonly string[], setting?: CommandRunSetup) => Promise<CommandRunResult>
 
-/** Runs command lines against a node. */
+/** Returns a function that runs CLI command lines against the node at `bootstrap`. */
 export function commandsFor(bootstrap: string): RunCommand {
   return (args, setting = {}) => run(bootstrap, args, setting)
 }

@@ -1,4 +1,4 @@
-// The committed offsets of all consumer groups of a cluster and the start offsets of its share groups, from their coordinators.
+// Fetches the committed offsets of all consumer groups, and the start offsets of all share groups, from their coordinators.
 
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
@@ -30,8 +30,8 @@ export interface GroupCommittedOffsets {
 interface OffsetsOptions {
   readonly requireStable?: boolean
   /**
-   * Called for each group whose offsets cannot be read, which is then omitted, and with null if some coordinator's groups are
-   * missing. If it is not set, either case throws.
+   * Called with the id of each group whose offsets cannot be read, or with null if some coordinator could not list its groups. The
+   * affected groups are omitted. Without this callback, both cases throw.
    */
   readonly onFailure?: (groupId: string | null, error: unknown) => void
 }
@@ -40,7 +40,7 @@ export const UNSTABLE_OFFSET = -1
 
 /** The first OffsetFetch version that takes several groups in one request. */
 const SEVERAL_SINCE = 8
-/** Later versions name topics by id only. */
+/** The highest OffsetFetch version used, because later versions identify topics by id instead of by name. */
 const VERSION_MAX = 9
 const GROUPS_AT_ONCE = 100
 
@@ -64,7 +64,8 @@ export async function fetchAllGroupOffsets(
   )
   const found = (await Promise.all(asked)).filter((one) => one !== undefined)
   const lists = found.map(({ list }) => list)
-  // A user who may not describe the offsets topic can't tell whether a silent node coordinates groups.
+  // Without permission to describe the offsets topic, we cannot tell whether an unresponsive node coordinates groups, so assume that
+  // it does.
   const isUnproven = found.length < nodes.length && lists.some(({ isHidden }) => isHidden)
   if (!coversAllCoordinatorPartitions(lists) || isUnproven || found.length === 0) {
     const missing = 'some groups have no coordinator'
@@ -90,7 +91,7 @@ async function unlessSilent<T>(
     const leftMs = NODE_SILENT_MS_MAX - connection.silentMs
     const found = await raceTimeout(timers, asked, Math.max(NODE_SILENCE_MS / 10, leftMs))
     if (found !== undefined) return found
-    // On a slow network the responses may queue behind a large fetch.
+    // Keep waiting if another connection is receiving from the node, because on a slow network our response may be behind a large fetch.
     if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node)) return undefined
   }
 }
@@ -200,7 +201,10 @@ async function startOffsetsOf(
   })
 }
 
-/** `read` throws KafkaError for a group whose offsets can't be read. */
+/**
+ * Applies `read` to each group that still exists. A KafkaError from `read` is passed to `onFailure` if that is set, and thrown
+ * otherwise.
+ */
 function readEach<Group extends { readonly groupId: string; readonly errorCode: number }>(
   groups: readonly Group[],
   { onFailure }: OffsetsOptions,

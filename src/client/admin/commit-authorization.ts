@@ -9,7 +9,7 @@ import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Coordinator } from '../coordinator.ts'
 
-/** Later versions report no operations for a group that does not exist, or is not a classic one. */
+/** The highest DescribeGroups version used, because later versions omit authorized operations for missing and non-classic groups. */
 const DESCRIBE_VERSION_MAX = 5
 const OPERATIONS_SINCE = { describeGroups: 3, metadata: 8 } as const
 const NEEDS_READ = 'the ACL operation Read is required'

@@ -68,7 +68,10 @@ export async function configsOfTopics(
   return found
 }
 
-/** With `returnsErrors`, per-resource errors are returned, and it throws only if every resource has a transient error. */
+/**
+ * Describes the configs of several resources. With `returnsErrors`, a resource's error is returned instead of thrown, unless all
+ * resources failed with retriable errors.
+ */
 function describeSome(
   cluster: Cluster,
   type: ConfigResource['type'],

@@ -58,7 +58,10 @@ export async function describeGroupsAt(
   return found
 }
 
-/** UNSUPPORTED_VERSION also counts as absent: it means that the cluster's feature level does not allow that group type yet. */
+/**
+ * Whether the result means that no such group exists. UNSUPPORTED_VERSION counts, because the feature level does not allow that group
+ * type yet.
+ */
 function isAbsent(one: Description | undefined): boolean {
   if (!(one instanceof KafkaError)) return one === undefined || one.state === 'Dead'
   return one.code === ErrorCode.GROUP_ID_NOT_FOUND || one.code === ErrorCode.UNSUPPORTED_VERSION

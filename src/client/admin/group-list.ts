@@ -1,5 +1,5 @@
-// Lists the groups of a whole cluster. Each node lists the groups that it coordinates, so an offsets topic partition that moves
-// meanwhile may be in no node's list. To detect that, each node is asked which partitions it leads before and after it lists.
+// Lists the groups of a whole cluster by asking every coordinator. Groups could be missed if an offsets topic partition changes
+// leader meanwhile, so each node's leaderships are checked before and after its ListGroups request.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'
@@ -48,7 +48,10 @@ export async function groupsOfNode(connection: BrokerConnection, nodeId: number)
   }
 }
 
-/** Runs `ask`, and returns its result with the partitions of the coordinator topic that the node led throughout. */
+/**
+ * Runs `ask`, and returns its result together with the partitions of `topic` that the node led, in the same epoch, both before and
+ * after.
+ */
 export async function withLedPartitions<T>(
   connection: BrokerConnection,
   nodeId: number,

@@ -21,13 +21,13 @@ export interface GroupProgress extends TopicPartition {
   readonly end: number | null
   /** The lag, excluding markers and aborted records. Null if either offset is null. */
   readonly lag: number | null
-  /** Present only if there is no committed offset; see `UncommittedPartition`. */
+  /** The number of offsets in the partition, which is an upper bound of the lag. Present only if there is no committed offset. */
   readonly retained?: number | null
 }
 
 /**
- * A partition without a committed offset. Its lag is unknown because only the consumer knows where it starts. The figures are null
- * while it has no leader.
+ * A partition in which a group has no committed offset, so that its lag is unknown. `end` and `retained` are null while the partition
+ * has no leader.
  */
 export interface UncommittedPartition extends TopicPartition {
   readonly end: number | null
@@ -185,7 +185,7 @@ export function compareTopicPartitions(a: TopicPartition, b: TopicPartition): nu
   return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1
 }
 
-/** The group must have no members. */
+/** Deletes a group, which must have no members. */
 export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
   const coordinator = new Coordinator(cluster, groupId)
   const remove = async (connection: BrokerConnection): Promise<void> => {

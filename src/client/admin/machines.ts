@@ -1,4 +1,4 @@
-// Which nodes are shards of one machine, as Chronik's DescribeCluster reports it.
+// Looks up the machine that each node runs on, using Chronik's extension of DescribeCluster.
 
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { throwIfError } from '../client-error.ts'

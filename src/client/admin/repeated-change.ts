@@ -1,4 +1,4 @@
-// Makes it safe to retry a change, such as a deletion, whose retry fails if the first attempt took effect.
+// Makes non-idempotent requests safe to retry. A retried deletion, for example, fails with "not found" if the first attempt succeeded.
 
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { KafkaError, RequestError } from '../client-error.ts'
@@ -7,8 +7,8 @@ import { KafkaError, RequestError } from '../client-error.ts'
 const UNDECIDED: readonly ErrorName[] = ['REQUEST_TIMED_OUT', 'NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE']
 
 /**
- * Wraps the attempts of one change. After an attempt with an unknown outcome, the error `doneIf` means that the change took effect,
- * and the result is undefined. Before any such attempt, that error is thrown as usual.
+ * Wraps `attempt` for use in a retry loop. If an earlier call had an unknown outcome, the error `doneIf` is taken to mean that it
+ * succeeded, and undefined is returned. Otherwise errors are thrown as usual.
  */
 export function retrySafeChange<Argument, Result>(
   doneIf: ErrorName,

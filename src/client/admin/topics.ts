@@ -15,7 +15,7 @@ import { groupByLeader, byTopic, type TopicPartition } from '../partition-offset
 import { retrySafeChange } from './repeated-change.ts'
 import { retrying } from '../retrying.ts'
 
-/** Why a node refuses DeleteRecords with POLICY_VIOLATION; that response has no message. */
+/** The explanation for POLICY_VIOLATION in a DeleteRecords response, which carries no error message. */
 const COMPACTED = 'The topic is compacted; records can be deleted only if its cleanup.policy includes delete.'
 
 export interface NewTopic {
@@ -55,7 +55,10 @@ export async function describeTopics(cluster: Cluster, names: readonly string[])
 }
 
 export interface ChangeOptions {
-  /** Retries an attempt whose outcome is unknown, and succeeds if that attempt took effect. By default its error is thrown. */
+  /**
+   * If true, a request with an unknown outcome is retried, and the call succeeds if any attempt took effect. By default the error is
+   * thrown.
+   */
   readonly repeat?: boolean
 }
 
@@ -92,12 +95,15 @@ export async function createTopic(
   return { name, topicId, partitions: numPartitions, replicationFactor: answer.replicationFactor }
 }
 
-/** Checks that an existing topic is the one that an earlier attempt created. One with another layout or other configs is not. */
+/**
+ * Checks that the existing topic was created by our earlier attempt, by comparing its partitions, replicas and configs. Throws
+ * TOPIC_ALREADY_EXISTS if they differ.
+ */
 async function foundAsCreated(
   cluster: Cluster,
   { name, partitions = -1, replicationFactor = -1, configs = {} }: NewTopic,
 ): Promise<{ topicId: string; numPartitions: number; replicationFactor: number }> {
-  // The node that responds may not have heard of the topic yet.
+  // Retry, because the responding node's metadata may not include the new topic yet.
   const [found] = await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     describeTopics(cluster, [name]),
   )
@@ -147,14 +153,14 @@ export async function growTopic(
   const attempt = repeat ? retrySafeChange('INVALID_PARTITIONS', grow) : grow
   if ((await callController(cluster, repeat, attempt)) !== undefined) return
   const [found] = await describeTopics(cluster, [name])
-  // The count was refused for another reason. Send the request once more to get that error.
+  // If the partition count differs, no earlier attempt succeeded and the error was real. Resend the request to throw that error.
   if (found!.partitions.length !== count) await callController(cluster, false, grow)
 }
 
 /** The first DeleteTopics version that can identify topics by id, and has nullable names. */
 const DELETE_STATES_SINCE = 6
 
-/** Only a deletion by id is retried, because by then the name may belong to a new topic. */
+/** Deletes a topic. With `repeat`, it deletes by topic id, so that a retry cannot delete a new topic of the same name. */
 export async function deleteTopic(
   cluster: Cluster,
   name: string,
@@ -236,7 +242,7 @@ export async function callController<T>(
   try {
     return await retrying(cluster, limits, ask)
   } catch (error) {
-    // A hung controller uses up the whole timeout in one attempt. It has a successor by now, so retry once more.
+    // If the first attempt used the whole timeout, the controller probably hung and has been replaced, so start a second round of retries.
     const hasHung = attempts === 1 && error instanceof RequestError && error.fault === 'timed-out'
     if (!repeatable || !hasHung) throw error
     return retrying(cluster, limits, ask)

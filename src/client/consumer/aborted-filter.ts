@@ -1,4 +1,4 @@
-// Tells which batches of one partition's `read_committed` fetch response belong to aborted transactions (KIP-98).
+// Identifies the batches of aborted transactions in one partition's `read_committed` fetch response (KIP-98).
 
 import { exactProducerIdAt, isControlAt, isTransactionalAt, lastOffsetAt } from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'

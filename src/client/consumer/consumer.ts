@@ -25,7 +25,7 @@ interface Progress extends TopicPartition {
   position: number | undefined
   /** The offset after the last record that `poll` returned. */
   consumed: number | undefined
-  /** As of the last response. -1 before the first. */
+  /** The high watermark from the last fetch response, or -1 before the first. */
   highWatermark: number
   lastStableOffset: number
   fetching: boolean
@@ -42,7 +42,10 @@ export class Consumer {
   readonly #cluster: Cluster
   readonly #options: ConsumerOptions
   readonly #lane: RequestLane
-  /** The nodes with a fetch in flight. A second fetch would queue behind the first's long poll, and the two would alternate forever. */
+  /**
+   * The ids of the nodes with a fetch in flight. Only one is allowed per node, because a second would wait behind the first's long
+   * poll.
+   */
   readonly #fetching = new Set<number>()
   #partitions = new Map<string, Progress>()
   #arrived: Arrived[] = []
@@ -85,13 +88,13 @@ export class Consumer {
     return this.#partitions.get(clientPartitionKey(partition))?.consumed
   }
 
-  /** As of the last response. Undefined before the first. */
+  /** The partition's high watermark from the last fetch response. Undefined before the first. */
   highWatermark(partition: TopicPartition): number | undefined {
     const highWatermark = this.#partitions.get(clientPartitionKey(partition))?.highWatermark
     return highWatermark === undefined || highWatermark < 0 ? undefined : highWatermark
   }
 
-  /** As of the last response; undefined before the first. */
+  /** The partition's last stable offset from the last fetch response. Undefined before the first. */
   lastStableOffset(partition: TopicPartition): number | undefined {
     const offset = this.#partitions.get(clientPartitionKey(partition))?.lastStableOffset
     return offset === undefined || offset < 0 ? undefined : offset

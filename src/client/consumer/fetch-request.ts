@@ -23,7 +23,7 @@ export interface FetchedPartition {
 
 type Wanted = TopicPartition & { readonly offset: number }
 
-/** Later versions name topics by id only. */
+/** The highest Fetch version used, because later versions identify topics by id instead of by name. */
 const FETCH_VERSION_MAX = 12
 const ANSWER_GRACE_MS = 10_000
 

@@ -13,8 +13,8 @@ import type { ConsumerOptions } from './consumer-options.ts'
 export interface SessionFetchPosition {
   readonly topicId: string
   /**
-   * Allows fetching by name from brokers before Kafka 3.1. They do not check `topicId`, so the caller must notice a recreated topic
-   * from the metadata.
+   * The topic name, for brokers before Kafka 3.1, which fetch by name. Those brokers do not check `topicId`, so the caller must
+   * detect a recreated topic from metadata.
    */
   readonly topic?: string
   readonly partition: number
@@ -159,7 +159,7 @@ export class FetchSession {
 
 const topicOf = ({ topicId, topic = '' }: SessionFetchPosition) => ({ topicId, topic })
 
-/** A Kafka with an old inter.broker.protocol.version has no topic ids. */
+/** Identifies a topic by id, or by name if it has no id, as on Kafka with an old inter.broker.protocol.version. */
 const topicKey = ({ topicId, topic }: Pick<SessionFetchPosition, 'topicId' | 'topic'>): string =>
   topicId === ZERO_UUID ? (topic ?? topicId) : topicId
 

@@ -1,5 +1,5 @@
-// A consumer group member that reads its assigned partitions and commits its progress. Delivery is at least once, because records are
-// committed only after `poll` has returned them and is called again.
+// A consumer group member that reads its assigned partitions and commits offsets. Delivery is at least once, because the records of
+// one `poll` are auto-committed no earlier than the next.
 
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -195,7 +195,7 @@ export class GroupConsumer {
     }
   }
 
-  /** Checks for new partitions. In a classic group the members do this, and the first to see one triggers a rebalance. */
+  /** Rejoins the group if a topic's partition count has changed. Only classic groups need this; otherwise the coordinator detects it. */
   async #checkPartitionCounts(): Promise<void> {
     const member = this.#member
     if (!(member instanceof GroupMember)) return

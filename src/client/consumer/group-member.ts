@@ -42,7 +42,7 @@ export class GroupMember implements Membership {
   readonly coordinator: Coordinator
   readonly #cluster: Cluster
   readonly #options: GroupMemberOptions
-  /** Called when the membership has ended or a rebalance has begun, so that the owner calls `join` again. */
+  /** Called when the member was removed or a rebalance has begun, to tell the consumer to call `join` again. */
   readonly #onRebalance: () => void
   readonly #lane: RequestLane
   #memberId = ''
@@ -107,7 +107,7 @@ export class GroupMember implements Membership {
     this.#onRebalance()
   }
 
-  /** Leaves at once, so that the others need not wait for the session to end. Static members stay, as in Kafka. */
+  /** Leaves the group, so that it rebalances without waiting for the session timeout. Static members send no LeaveGroup, as in Kafka. */
   async leave(): Promise<void> {
     this.#heartbeat?.cancel()
     this.#joined = false
@@ -236,7 +236,7 @@ export class GroupMember implements Membership {
     }
   }
 
-  /** Clears the member id only on UNKNOWN_MEMBER_ID. During a rebalance, the generation is still valid for a last commit. */
+  /** Clears the member id on UNKNOWN_MEMBER_ID. Other errors keep it, so that the member can still commit offsets during a rebalance. */
   #forgetIfGone(error: unknown): void {
     if (!(error instanceof KafkaError)) return
     if (error.code === ErrorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''
@@ -252,8 +252,8 @@ function isMembershipError(code: number): boolean {
 }
 
 /**
- * Makes membership errors during a join retriable: the join may have to restart, or a late heartbeat response may have cleared the
- * new member id.
+ * Converts a membership error during a join into a retriable error, so that the join starts over. Such errors occur if another
+ * rebalance begins, or if a late heartbeat response clears the new member id.
  */
 function asTransient(error: unknown): unknown {
   if (!(error instanceof KafkaError)) return error

@@ -13,7 +13,7 @@ export interface FetchedOffset extends CommittedOffset {
   readonly metadata: string | null
 }
 
-/** Later versions name topics by id only. */
+/** The highest OffsetFetch and OffsetCommit version used, because later versions identify topics by id instead of by name. */
 const VERSION_MAX = 9
 /** The first OffsetFetch version that takes several groups in one request. */
 const FETCH_BATCHED_SINCE = 8
@@ -66,7 +66,10 @@ export function fetchCommitted(
   })
 }
 
-/** Throws KafkaError; `REBALANCE_IN_PROGRESS`, `ILLEGAL_GENERATION` and the like tell a member to join again. */
+/**
+ * Commits offsets for a group. Throws KafkaError; after `REBALANCE_IN_PROGRESS`, `ILLEGAL_GENERATION` and similar errors the member
+ * must rejoin.
+ */
 export function commitOffsets(
   coordinator: Coordinator,
   groupId: string,

@@ -1,6 +1,6 @@
 // A member of a group whose coordinator computes the assignment: a consumer group (KIP-848) or a share group (KIP-932). It sends
-// heartbeats in the background. A new assignment takes effect, and is reported to the coordinator, only when the owner calls `join`:
-// by then the owner has finished with the partitions that it loses.
+// heartbeats in the background. A new assignment is applied and acknowledged only when the consumer calls `join`, which signals that
+// it has finished with the revoked partitions.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
@@ -39,7 +39,10 @@ interface PartitionsById {
 }
 
 const Epoch = { JOIN: 0, LEAVE: -1, LEAVE_STATIC: -2 } as const
-/** Far below the session timeout, so that the member abandons a frozen coordinator in time to reach its successor. */
+/**
+ * The heartbeat request timeout. It is far below the session timeout, so that the member can find a new coordinator before its
+ * session expires.
+ */
 const HEARTBEAT_TIMEOUT_MS = 5000
 
 export class HeartbeatMember implements Membership {
@@ -50,7 +53,7 @@ export class HeartbeatMember implements Membership {
   /** Called when `isStable` becomes false. */
   readonly #onChange: () => void
   readonly #lane: RequestLane
-  /** The member epoch. After fencing it keeps its value until `join`, so that commits for lost partitions fail. */
+  /** The member epoch. After fencing, the stale epoch is kept until `join`, so that the coordinator rejects commits for lost partitions. */
   #epoch: number = Epoch.JOIN
   #isMember = false
   readonly #stop = new AbortController()
@@ -90,7 +93,10 @@ export class HeartbeatMember implements Membership {
     return { generationId: this.#epoch, memberId: this.memberId, groupInstanceId }
   }
 
-  /** Throws KafkaError, including one from an earlier background heartbeat. */
+  /**
+   * Joins the group if necessary, and applies the latest assignment. Throws KafkaError, which may come from an earlier background
+   * heartbeat.
+   */
   async join(): Promise<readonly OwnedPartition[]> {
     if (!this.#isMember) await this.#enter()
     if (this.#owned !== this.#target) this.#due.resolve()

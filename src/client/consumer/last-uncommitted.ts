@@ -1,5 +1,5 @@
-// Finds where the last records of partitions begin for a `read_uncommitted` reader. Brokers leave aborted records out of the lag
-// that `offsetsOfLastRecords` searches by, so the end of a log that has markers is read and counted.
+// Finds the offset of a partition's last N records under `read_uncommitted`. `offsetsOfLastRecords` does not count aborted records,
+// so this reads the end of the log and counts the records itself.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { KafkaError } from '../client-error.ts'
@@ -27,7 +27,7 @@ export async function offsetsOfLastUncommitted(
     partitions.map((one) => ({ ...one, at: 'end' })),
   )
   if (count === 0) return ends.map(({ offset }) => offset)
-  // Lower bounds for the results.
+  // These offsets ignore aborted records, so they are lower bounds for the results.
   const lows = await offsetsOfLastRecords(cluster, partitions, count, 'read_uncommitted')
   const found = new Map<string, number>()
   let open = ends

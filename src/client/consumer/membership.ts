@@ -1,4 +1,4 @@
-// What a group consumer needs of its membership, in the classic protocol (`group-member.ts`) or in KIP-848's (`heartbeat-member.ts`).
+// The group membership interface, implemented for the classic protocol (`group-member.ts`) and for KIP-848 (`heartbeat-member.ts`).
 
 import type { Coordinator } from '../coordinator.ts'
 import type { OffsetCommitter } from './group-offsets.ts'

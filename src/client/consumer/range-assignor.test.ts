@@ -1,4 +1,4 @@
-// The range assignor: Kafka's documented examples, and that every partition has exactly one owner.
+// Tests the range assignor against Kafka's documented examples, and checks that every partition has exactly one owner.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

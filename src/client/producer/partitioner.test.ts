@@ -1,4 +1,4 @@
-// The partitioner's hash against values of Kafka's own `UtilsTest`, and the sticky choice.
+// Tests the partitioner's hash against the values in Kafka's `UtilsTest`, and tests sticky partitioning.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

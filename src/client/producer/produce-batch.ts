@@ -31,7 +31,7 @@ export class ProduceError extends Error {
   }
 }
 
-/** A producer id and epoch. Each one obtained is a new object, because batches compare it by reference. */
+/** A producer id and epoch. Identities are compared by reference, so each InitProducerId response must create a new object. */
 export interface ProducerIdentity {
   readonly producerId: number
   readonly producerEpoch: number
@@ -43,7 +43,10 @@ interface Waiting {
   reject(error: ProduceError): void
 }
 
-/** Exceeds any batch's record count, so that the parts of a split batch get ordinals between those of whole batches. */
+/**
+ * An upper bound on a batch's record count. Dividing by it gives the halves of a split batch fractional ordinals that preserve send
+ * order.
+ */
 const RECORDS_MAX = 2 ** 24
 
 export class ProduceBatch {

@@ -5,7 +5,7 @@
 import { lastOffsetDeltaAt, incrementSequence } from '../../records/batch-header.ts'
 import type { ProduceBatch, ProducerIdentity } from './produce-batch.ts'
 
-/** The broker remembers a producer's last five batches per partition, so it could not detect duplicates among more. */
+/** The maximum number of in-flight batches. Brokers detect duplicates only among a producer's last five batches per partition. */
 const IN_FLIGHT_MAX = 5
 
 export class ProduceQueue {
@@ -24,7 +24,7 @@ export class ProduceQueue {
   #identity: ProducerIdentity | undefined
   #nextSequence = 0
 
-  /** Without idempotence only one batch is in flight, because the broker could not detect one that overtook a failed batch. */
+  /** Without idempotence, only one batch is in flight at a time, because a retry could otherwise reorder batches. */
   constructor(topic: string, partition: number, options: { readonly idempotent: boolean }) {
     this.topic = topic
     this.partition = partition
@@ -43,8 +43,8 @@ export class ProduceQueue {
   }
 
   /**
-   * Decides whether the open batch is sent once its linger time has passed, and returns undefined before that. If it cannot be sent
-   * now, it stays open, so that batches grow with response latency instead of queueing up.
+   * Returns 'goes' if the open batch has lingered long enough and can be sent, 'waits' if it has but cannot be sent yet, and
+   * otherwise undefined. A waiting batch stays open, so that batches grow when responses are slow.
    */
   dueOpen(nowMs: number, lingerMs: number): 'goes' | 'waits' | undefined {
     if (this.open === undefined || this.open.createdMs + lingerMs > nowMs) return undefined
@@ -66,12 +66,15 @@ export class ProduceQueue {
     return !recovering || this.#inFlight.length === 0
   }
 
-  /** Whether the batch must keep its sequence: it was assigned under this identity, or may have been written under an older one. */
+  /**
+   * Whether the batch must keep its sequence number: it was assigned under the current producer id and epoch, or the batch may
+   * already have been written under an older one.
+   */
   isStamped(batch: ProduceBatch, identity: ProducerIdentity): boolean {
     return batch.identity !== undefined && (batch.identity === identity || batch.uncertain)
   }
 
-  /** Assigns the batch the next sequence. Returns false while batches of another identity are in flight, which must settle first. */
+  /** Assigns the next sequence number to the batch. Returns false while batches with another producer id or epoch are still in flight. */
   stamp(batch: ProduceBatch, identity: ProducerIdentity): boolean {
     if (this.#inFlight.some((other) => other.identity !== identity)) return false
     if (this.#identity !== identity) {

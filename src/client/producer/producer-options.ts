@@ -31,11 +31,17 @@ export interface ProducerOptions {
   readonly autoCreateTopics: boolean
 }
 
-/** Makes a producer write the records of a transactional producer, which owns the producer id and epoch. */
+/**
+ * The hooks through which a transactional producer controls the `Producer` that writes its records, and supplies its producer id and
+ * epoch.
+ */
 export interface TransactionBinding {
   readonly transactionalId: string
   readonly produceVersionMax: number
-  /** Returns undefined while the partition's batches must wait. Call the producer's `resume` when that changes. */
+  /**
+   * Returns the producer id and epoch, or undefined if the partition is not ready for writes yet. Call the producer's `resume` once
+   * it is.
+   */
   identityFor(partition: TopicPartition): ProducerIdentity | undefined
   /** Called when a record has failed, before its promise is rejected and before `flush` resolves. */
   failed(error: ProduceError): void

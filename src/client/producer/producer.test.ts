@@ -90,7 +90,6 @@ function randomFault(chance: Prng): ProduceFault | undefined {
   const code = codes[chance.below(codes.length)] ?? 0
   const unsure = code === ErrorCode.REQUEST_TIMED_OUT || code === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
   if (chance.chance(0.3)) return { kind: 'cut', written }
-  // Only errors with an unknown outcome may follow a write, because only a broken broker would refuse a record that it wrote.
   if (code === ErrorCode.INVALID_RECORD && !chance.chance(0.1)) return undefined
   return { kind: 'error', code, written: unsure && written }
 }
@@ -185,7 +184,6 @@ test('partitions added after the last metadata refresh are found, and get their 
   assert.equal((await simulation.settle(send(2))).kind, 'refused')
   partitions = 3
   const sent = [send(1), send(2), send(1)]
-  // The cluster's metadata has the new partitions now, before the producer has seen them.
   const { partitions: added } = (await simulation.settle(cluster.refresh([TOPIC]))).topics[0]!
   assert.equal(added.length, 3)
   sent.push(send(1))

@@ -271,7 +271,10 @@ export class Producer {
     this.#pumpLater()
   }
 
-  /** Splits an oversized batch. A transaction cannot change its producer id, so there the parts reuse the batch's sequence numbers. */
+  /**
+   * Splits an oversized batch. In a transaction the producer id cannot be replaced, so the parts take over the original batch's
+   * sequence numbers.
+   */
   #split(queue: ProduceQueue, batch: ProduceBatch): void {
     const parts = queue.split(batch)
     if (this.#transaction === undefined || batch.identity === undefined) return
@@ -284,9 +287,9 @@ export class Producer {
   }
 
   /**
-   * Handles a rejected sequence number. If an earlier batch is unsettled, that is expected and the batch is retried. Otherwise the
-   * producer id is discarded and the batch is retried with a new sequence. It fails instead if it may already have been written, or
-   * in a transaction.
+   * Handles a rejected sequence number. If an earlier batch is still pending, the error is expected and the batch is retried.
+   * Otherwise the producer id is discarded and the batch is retried with a new one. The batch fails instead if it may already have
+   * been written or belongs to a transaction.
    */
   #settleSequence(queue: ProduceQueue, batch: ProduceBatch, message: string, error: ErrorName): void {
     if (queue.hasEarlier(batch)) {

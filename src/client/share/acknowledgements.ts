@@ -46,7 +46,10 @@ export class PendingAcknowledgements {
     return [...this.#ranges.values()].some(({ type }) => type === AcknowledgeType.RENEW)
   }
 
-  /** Adds an acknowledgement, replacing any renewal of the same offset. Returns undefined if the offset already has a different one. */
+  /**
+   * Adds an acknowledgement, replacing a pending lock renewal for the same offset. Returns undefined if the offset already has an
+   * acknowledgement of another type.
+   */
   add(range: OffsetRange, type: AcknowledgeType): Promise<AcknowledgeOutcome> | undefined {
     const earlier = this.#ranges.get(range.firstOffset)?.type ?? type
     if (earlier !== type && earlier !== AcknowledgeType.RENEW) return undefined

@@ -1,4 +1,4 @@
-// Extracts the records that a ShareFetch acquired from its batches, which are returned whole.
+// Extracts the acquired records from a ShareFetch response, whose batches may also contain records that were not acquired.
 
 import type { LogRecord } from '../../records/read.ts'
 import { recordsFrom } from '../consumer/fetch-request.ts'
@@ -15,7 +15,7 @@ export interface PickedRecords {
   readonly gaps: readonly { readonly firstOffset: number; readonly lastOffset: number }[]
 }
 
-/** Throws BadBatchError. */
+/** Returns the records within the `acquired` ranges, and the acquired offsets that have no record. Throws BadBatchError. */
 export function pickAcquired(bytes: Uint8Array, acquired: readonly AcquiredSpan[]): PickedRecords {
   const all = recordsFrom(bytes, 0, true).records
   const records: (LogRecord & { deliveryCount: number })[] = []

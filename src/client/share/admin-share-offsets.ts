@@ -83,7 +83,7 @@ export function resetShareOffsets(
   })
 }
 
-/** The group must have no members. */
+/** Deletes the share group's offsets for these topics. The group must have no members. */
 export function removeShareOffsets(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void> {
   const limits = { timeoutMs: cluster.requestTimeoutMs, final: 'UNKNOWN_TOPIC_OR_PARTITION' as const }
   return new Coordinator(cluster, groupId).call(limits, async (connection) => {

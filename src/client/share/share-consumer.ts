@@ -19,8 +19,8 @@ export interface ShareConsumerOptions {
   /** max.poll.records, for each node. */
   readonly recordsMax: number
   /**
-   * Acquires at most `recordsMax` records in all, and only during a `poll`, by asking one node at a time. For slow workers, which
-   * would otherwise hold records that others could process.
+   * If true, the consumer fetches from one node at a time, only during `poll`, and acquires at most `recordsMax` records in total.
+   * This keeps a slow worker from holding records that others could process.
    */
   readonly exact: boolean
   readonly fetchWaitMs: number
@@ -44,7 +44,7 @@ const TYPES = {
   renew: AcknowledgeType.RENEW,
 } as const
 const BACKOFF_MS = 100
-/** With `exact`, how long one of several idle nodes may delay the others. */
+/** With `exact`, the long-poll time per node when there are several. It is short because the other nodes are not polled meanwhile. */
 const TURN_MS = 100
 const RENEWALS_PER_LOCK = 3
 
@@ -53,7 +53,7 @@ export class ShareConsumer {
   readonly #options: ShareConsumerOptions
   readonly #member: HeartbeatMember
   #assignment: readonly OwnedPartition[] = []
-  /** This and the next two collections are keyed by node id. */
+  /** `#sessions`, `#fetching` and `#notBeforeMs` are keyed by node id. */
   readonly #sessions = new Map<number, ClientShareSession>()
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
@@ -93,8 +93,8 @@ export class ShareConsumer {
   }
 
   /**
-   * The next records; none if nothing came in `waitMs`. Joins the group first where necessary. Transient failures of fetches are
-   * retried. Throws KafkaError, RequestError, and ClientError `closed`.
+   * Returns the next records, or none if nothing arrives within `waitMs`. Joins the group first if necessary, and retries transient
+   * fetch failures. Throws KafkaError, RequestError, or ClientError `closed`.
    */
   async poll(waitMs: number, recordsMax = this.#options.recordsMax): Promise<SharedRecord[]> {
     if (this.#isClosed) throw new ClientError('closed', 'the consumer is closed')
@@ -146,7 +146,7 @@ export class ShareConsumer {
     const results = await Promise.allSettled([...this.#sessions.values()].map((one) => one.close()))
     results.push(...(await Promise.allSettled([this.#member.leave()])))
     this.abort()
-    // Transient failures are ignored, because the closed connections and the session timeout have the same effect.
+    // Ignore transient failures, because brokers also release the records on disconnect and remove the member at its session timeout.
     for (const result of results) {
       if (result.status === 'rejected' && !isTransient(result.reason)) throw result.reason
     }
@@ -250,7 +250,7 @@ export class ShareConsumer {
     this.#cluster.refresh(this.#options.topics).catch((error: unknown) => this.#onError(error))
   }
 
-  /** Stores a non-transient error for the next `poll`. A closed consumer has no next poll, so it throws programming errors here. */
+  /** Stores a non-transient error for the next `poll` to throw. After close, request failures are dropped and other errors are rethrown. */
   #onError(error: unknown): void {
     if (this.#isClosed && !isRequestFailure(error)) throw error
     if (!this.#isClosed && !isTransient(error)) this.#failure ??= error

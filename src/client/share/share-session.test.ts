@@ -10,7 +10,7 @@ import { ClientShareSession } from './share-session.ts'
 
 const PARTITION = { topic: 'jobs', topicId: 'id', partition: 0 }
 
-/** An unhandled rejection fails the simulation, as it would crash a process. */
+/** Returns the outcome of an acknowledgement whose request fails with `error`. */
 async function acknowledgeFailingWith(error: Error): Promise<AcknowledgeOutcome> {
   const simulation = new Simulation(1)
   const request = async (api: { readonly name: string }) => {

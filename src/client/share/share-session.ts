@@ -92,8 +92,8 @@ export class ClientShareSession {
   fetch(partitions: readonly OwnedPartition[], limits: ShareFetchLimits): Promise<ShareFetched[]> {
     const wanted = new Map(partitions.map((one) => [idOf(one.topicId, one.partition), one]))
     return this.#inTurn(async () => {
-      // Some acknowledgements need their own request: a ShareFetch adds every partition that it names to the session, and one with a
-      // renewal fetches nothing.
+      // Send pending acknowledgements separately if the ShareFetch cannot carry them. Naming an unwanted partition would add it to
+      // the session, and a ShareFetch with a lock renewal returns no records.
       const canCarry = [...this.#pending].every(([id, one]) => wanted.has(id) && !one.hasRenewal)
       if (!canCarry) await this.#flush()
       const carried: Pending = canCarry ? this.#takePending() : new Map()
@@ -139,7 +139,7 @@ export class ClientShareSession {
     await this.#send(pending, (connection) => this.#acknowledge(connection, pending, this.#epoch))
   }
 
-  /** Runs `request`, then settles any of `pending` that it has left unsettled. */
+  /** Runs `request`. Any acknowledgement in `pending` that gets no result from the response is then completed as refused or unknown. */
   async #send<T>(pending: Pending, request: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     let outcome: AcknowledgeOutcome = { kind: 'unknown', message: 'missing from the response' }
     try {
@@ -237,7 +237,7 @@ function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
   }))
 }
 
-/** False for a programming error, such as a failed assertion, which must not be swallowed. */
+/** Whether the error is an expected request failure rather than a bug, such as a failed assertion. */
 export function isRequestFailure(error: unknown): boolean {
   return error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
 }

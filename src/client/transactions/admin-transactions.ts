@@ -45,8 +45,8 @@ export const UNFINISHED_TRANSACTION_STATES: readonly string[] = [
 const STATE_TOPIC = '__transaction_state'
 const IDS_PER_REQUEST = 500
 /**
- * Chronik ignores the coordinator epoch of an operator's abort, and aborts through the coordinator. Kafka would write the marker
- * to one partition and tear the transaction; it refuses this epoch, which is below any that a partition can have seen.
+ * The coordinator epoch sent with an operator's abort. Chronik ignores it and aborts through the coordinator. Kafka would abort only
+ * one partition and so break atomicity; this invalid epoch makes Kafka reject the request.
  */
 const NO_DIRECT_MARKER = -2
 
@@ -161,9 +161,9 @@ export function findProducers(cluster: Cluster, partitions: readonly TopicPartit
 }
 
 /**
- * Asks the coordinator to abort the producer's open transaction in all its partitions, of which `partition` is one, and to fence
- * the producer. It resolves when the abort is decided. INVALID_TXN_STATE: nothing is open, or the commit is already decided.
- * INVALID_PRODUCER_EPOCH: that transaction is over. Needs the Alter ACL on the cluster.
+ * Asks the coordinator to abort the producer's open transaction and to fence the producer. `partition` is any partition of the
+ * transaction. Resolves when the abort is decided. Throws INVALID_TXN_STATE if nothing is open or the commit is already decided, and
+ * INVALID_PRODUCER_EPOCH if the transaction has ended. Needs the Alter ACL on the cluster.
  */
 export function requestAbort(
   cluster: Cluster,
@@ -172,7 +172,8 @@ export function requestAbort(
 ): Promise<void> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     await cluster.refresh([topic])
-    // Any node reaches the coordinator, but only the leader can abort a transaction that no coordinator knows.
+    // Prefer the partition leader. Any node can forward to the coordinator, but only the leader can abort a hanging transaction that
+    // no coordinator knows.
     const leader = cluster.leaderOf(topic, partition)?.node
     const connection = await (leader === undefined ? cluster.anyConnection() : cluster.connectionTo(leader))
     const topics = [{ name: topic, partitionIndexes: [partition] }]

@@ -8,7 +8,7 @@ export interface LsoBlockedPartition extends TopicPartition {
   readonly lastStableOffset: number
 }
 
-/** Kept short because the result only annotates a description, which must not wait long for it. */
+/** A short timeout, because the result is only an optional note in `describe` output. */
 const TIMEOUT_MS = 2000
 
 /** Returns null if a leader did not report its offsets. Needs only the Describe ACL on the topics. */

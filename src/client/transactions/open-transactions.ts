@@ -67,8 +67,8 @@ async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): 
 }
 
 /**
- * Waits until the markers of the id's decided transaction are written, and returns its state then. Throws a retriable KafkaError if
- * that takes longer than the request timeout.
+ * Waits until all commit or abort markers of the transaction are written, and returns its final description. Throws a retriable
+ * KafkaError if that takes longer than the request timeout.
  */
 export function untilMarkersWritten(
   cluster: Cluster,

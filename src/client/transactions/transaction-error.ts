@@ -40,7 +40,10 @@ function errorNameOf(cause: unknown): ErrorName | undefined {
   return cause instanceof KafkaError || cause instanceof ProduceError ? cause.error : undefined
 }
 
-/** Only the coordinator's errors prove fencing. A partition also reports a stale epoch after a timeout, and an abort may still succeed. */
+/**
+ * Whether the coordinator has fenced this producer. A stale epoch in a produce response does not count, because it also follows a
+ * transaction timeout, after which an abort may still succeed.
+ */
 export function isFencing(cause: unknown): boolean {
   if (!(cause instanceof KafkaError)) return false
   return cause.code === ErrorCode.PRODUCER_FENCED || cause.code === ErrorCode.INVALID_PRODUCER_EPOCH

@@ -20,15 +20,18 @@ import type { ProducerIdentity } from '../producer/produce-batch.ts'
 /** Protocol 1 is KIP-98. In protocol 2 (KIP-890) every transaction bumps the epoch, and brokers add partitions to it themselves. */
 export type TransactionProtocol = 1 | 2
 
-/** A broker tells the two protocols apart by the versions of these requests. */
+/** The highest request versions for each transaction protocol. The broker infers the protocol from these versions. */
 export const REQUEST_VERSIONS_MAX = {
   1: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   2: { produce: 13, endTxn: 5, txnOffsetCommit: 5 },
 } as const
 
-/** Later versions are for brokers. */
+/** The highest AddPartitionsToTxn version for clients. Later versions are used only between brokers. */
 const ADD_PARTITIONS_VERSION_MAX = 3
-/** The markers of the previous transaction take only milliseconds, and CONCURRENT_TRANSACTIONS is the usual error meanwhile. */
+/**
+ * A short first backoff, because the usual error, CONCURRENT_TRANSACTIONS, lasts only the milliseconds that the previous
+ * transaction's markers take.
+ */
 const FIRST_BACKOFF_MS = 10
 
 export class TransactionRequests {
@@ -40,7 +43,7 @@ export class TransactionRequests {
   readonly #coordinator: Coordinator
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
   readonly #closing = new AbortController()
-  /** True once a request got no response and so may still reach the broker. The owner clears it when the epoch is bumped. */
+  /** True if a request got no response and may still reach the broker. `TransactionalProducer` resets it after bumping the epoch. */
   hasStrayRequest = false
 
   constructor(cluster: Cluster, options: { readonly transactionalId: string; readonly timeoutMs: number }) {
@@ -206,7 +209,10 @@ export class TransactionRequests {
   }
 }
 
-/** A coordinator that loses its leadership after the append also responds with NOT_COORDINATOR. */
+/**
+ * Whether a failed EndTxn may still have taken effect. This includes NOT_COORDINATOR, since the coordinator may have lost leadership
+ * after its write.
+ */
 function mayHaveEnded(error: unknown): boolean {
   if (error instanceof RequestError) return error.mayBeDone
   if (!(error instanceof KafkaError)) return false

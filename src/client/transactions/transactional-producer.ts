@@ -104,7 +104,10 @@ export class TransactionalProducer {
     })
   }
 
-  /** Sends no request, except in protocol 1 after a failure, when it bumps the epoch to fence leftovers of the last transaction. */
+  /**
+   * Begins a transaction. This is local, except in protocol 1 after a failure, when it bumps the epoch to fence delayed requests of
+   * the previous transaction.
+   */
   begin(): Promise<void> {
     return this.#step('begin', ['ready'], async () => {
       try {
@@ -240,7 +243,7 @@ export class TransactionalProducer {
     return failure
   }
 
-  /** Classifies the failure of a call that can be repeated and that commits nothing. */
+  /** Converts an error from a repeatable call: a transient error becomes `unknown`, and any other error fails the producer. */
   #interrupted(error: unknown): TransactionError {
     if (isTransient(error) && this.#state !== 'failed') return new TransactionError('unknown', error)
     return this.#fail(new TransactionError(isFencing(error) ? 'fenced' : 'fatal', error))
@@ -250,13 +253,13 @@ export class TransactionalProducer {
     if (!this.#progress.mayHaveEnded) {
       return isTransient(error) ? this.#interrupted(error) : this.#fail(failureInTransaction(error))
     }
-    // An earlier attempt may have committed. Even PRODUCER_FENCED says nothing about that attempt.
+    // Report the outcome as unknown, even for PRODUCER_FENCED, because an earlier EndTxn attempt may have committed the transaction.
     const unknown = new TransactionError('unknown', error)
     if (!isTransient(error)) this.#fail(unknown)
     return unknown
   }
 
-  /** In protocol 1 the coordinator refuses to abort a transaction that no partition was added to. */
+  /** Whether an abort failed only because the coordinator never opened the transaction, as in protocol 1 when no partition was added. */
   #wasNeverOpen(error: unknown): boolean {
     if (this.#protocol !== 1 || !(error instanceof KafkaError)) return false
     const isConfirmed = this.#writer?.hasAddedPartitions === true || this.#progress.groups.size > 0

@@ -86,7 +86,7 @@ export class Balancer {
     }
   }
 
-  /** A drained node is down on purpose, and a leaving node is being evacuated anyway. */
+  /** Returns the nodes that have been down long enough to be replaced. Drained and leaving nodes are excluded. */
   #deadNodes(): NodeId[] {
     const { controller, probe } = this.#options
     const afterMs = controller.brokerConfigs()['chronik.dead.node.replace.after.ms']

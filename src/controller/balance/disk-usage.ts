@@ -1,6 +1,6 @@
-// The planner's third goal: nodes hold about the same number of bytes. Sizes change all the time, so this is the one goal that could
-// oscillate. Hysteresis prevents that: balancing starts only if a step passes the START thresholds, and then continues until no step
-// passes the looser STOP thresholds. Every size must drift by more than 2% before it can start again.
+// The balance planner's third goal: all nodes hold about the same number of bytes. Sizes change constantly, so hysteresis prevents
+// oscillation: balancing starts at the START thresholds and continues to the finer STOP thresholds. Sizes must then drift by more
+// than 2% before it starts again.
 
 import { partitionPoint } from '../../base/binary-search.ts'
 import { nodesByAscendingTotal, type Layout, type PlannedPartition, type PausableWork } from './layout.ts'
@@ -9,7 +9,7 @@ export interface Thresholds {
   /** The minimum difference between two nodes that triggers a step: as a fraction of the fuller node's bytes, and in bytes. */
   readonly gapShareMin: number
   readonly gapBytesMin: number
-  /** The most that a step may move, as a fraction of the difference. Below 1, so that each step lowers the sum of the squared totals. */
+  /** The largest fraction of the difference between two nodes that one step may move. Below 1, so that every step improves the balance. */
   readonly shiftShareMax: number
   /** The least that a step must move, as a fraction of the mean replica size. */
   readonly shiftShareMin: number
@@ -72,7 +72,7 @@ function isGapWide({ bytes }: Layout, { from, to }: Pair, thresholds: Thresholds
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
 
-/** Shifts bytes between two nodes by moving a large replica. A small one moves back, unless the replica counts allow a one-way move. */
+/** Evens out the bytes of two nodes by swapping a large replica for a small one, or by a one-way move if the replica counts allow it. */
 class Exchange {
   readonly #layout: Layout
   readonly #pair: Pair
@@ -94,7 +94,7 @@ class Exchange {
     this.#returning = this.#outgoing.length === 0 ? [] : this.#candidates(pair.to, pair.from)
   }
 
-  /** Stops when either node reaches the mean, because any further bytes would have to move again to a third node. */
+  /** Moves bytes until either node reaches the mean, since further bytes would have to move again. Returns whether anything moved. */
   run(): boolean {
     const { bytes } = this.#layout
     const { from, to } = this.#pair

@@ -1,6 +1,5 @@
-// Tracks how long each node has been down, counting only time that one controller observed without interruption. A newly elected or
-// paused controller knows nothing about the earlier time. Many nodes down at once suggest a network or rack failure, not dead
-// machines.
+// Tracks how long each node has been down. The count restarts when the controller changes or pauses. No node counts as dead while
+// many are down at once, because that suggests a network or rack failure.
 
 import type { NodeId } from '../../base/brand.ts'
 

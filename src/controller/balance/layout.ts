@@ -50,7 +50,7 @@ export class Layout {
   readonly replicas: number[]
   readonly bytes: number[]
   readonly leaders: number[]
-  /** Replicas that leave a node do not add to its spare bytes, because the moves of a plan run in any order. */
+  /** How many more bytes each node can take. Outgoing replicas free no space here, because moves may run in any order. */
   readonly spareBytes: number[]
   readonly #indexes: ReadonlyMap<NodeId, number>
   readonly #racks: readonly number[]

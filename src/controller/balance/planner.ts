@@ -51,7 +51,7 @@ export function* planBalance({ nodes, partitions }: BalanceInput): PausableWork<
   yield* layout.load(partitions)
   const before = loadsOf(layout)
   let thresholds = BALANCE_START_THRESHOLDS
-  // A step for a later goal can make one possible for an earlier goal.
+  // Restart from the first goal after every move, because a move for a later goal can enable one for an earlier goal.
   for (;;) {
     if (yield* spreadOverDomains(layout)) continue
     if (yield* evenOutReplicas(layout)) continue
@@ -72,7 +72,7 @@ export function* planBalance({ nodes, partitions }: BalanceInput): PausableWork<
   }
 }
 
-/** About a millisecond. */
+/** The number of operations between yields to the event loop, about a millisecond of work. */
 const OPERATIONS_PER_TURN = 20_000
 
 /** Runs `work` to completion, periodically yielding to the event loop. */

@@ -4,19 +4,19 @@
 import { nodesByAscendingTotal, type Layout, type PlannedPartition, type PausableWork } from './layout.ts'
 
 /**
- * Passes leaderships along the shortest chain from a node to one that leads at least two fewer. When no such chain is left, no order of
- * the replicas is more even.
+ * Evens out preferred leader counts. Each step shifts one leadership from a node, through intermediate nodes if needed, to a node
+ * that leads at least two partitions fewer. The result is optimal when no such path is left.
  */
 export function* evenOutLeaders(layout: Layout): PausableWork<void> {
   const handovers = new Handovers(layout.nodes.length)
-  // The stacks are LIFO, so add moving partitions last. Changing their leader needs no extra reassignment.
+  // Add moving partitions last, so that they are picked first: changing their preferred leader needs no extra reassignment.
   for (const isMoving of [false, true]) {
     for (const planned of layout.partitions) {
       if ((planned.reason !== undefined) === isMoving) handovers.add(planned)
       yield 5
     }
   }
-  // Nodes without a chain. No later chain passes through such a node, so it never gains one.
+  // Nodes that cannot pass a leadership to a less loaded node. Later steps cannot change that, so these nodes are not retried.
   const settled = new Set<number>()
   for (;;) {
     const from = nodesByAscendingTotal(layout.leaders).findLast((node) => !settled.has(node))
@@ -36,7 +36,10 @@ interface Handover {
   readonly to: number
 }
 
-/** A breadth-first search; empty if there is no chain. */
+/**
+ * Finds the shortest sequence of leadership handovers from `start` to a node that leads at least two fewer partitions. Empty if none
+ * exists.
+ */
 function chainFrom(start: number, leaders: readonly number[], handovers: Handovers): Handover[] {
   const chains = new Map<number, Handover[]>([[start, []]])
   for (const [from, chain] of chains) {

@@ -17,7 +17,10 @@ export type BalanceProposal =
   | { readonly obstacle: string; readonly mayPass?: true }
   | { readonly obstacle?: undefined; readonly plan: BalancePlan; readonly notes: readonly string[] }
 
-/** Refuses while the cluster is in flux, since a plan made then would have to be undone afterwards. */
+/**
+ * Plans a balance, or returns an obstacle if a node is leaving or down or a partition is offline, because the plan would soon be
+ * obsolete.
+ */
 export async function proposeBalance(
   image: MetadataImage,
   probe: ClusterProbe,
@@ -34,7 +37,7 @@ export async function proposeBalance(
   if (missed !== undefined) {
     return { obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.`, mayPass: true }
   }
-  // A moving partition has no leader while it changes its voters, and is pinned anyway.
+  // An unknown size means that the partition has no leader. That is normal during a reassignment, so ignore moving partitions.
   if (partitions.some(({ isMeasured, isMoving }) => !isMeasured && !isMoving)) {
     return {
       obstacle: 'A partition has no leader. Balance when "chronik cluster status" shows none as offline.',
@@ -65,7 +68,7 @@ export interface SubmitMovesResult {
   readonly refusal: (CommandResult & { readonly topic: string }) | undefined
 }
 
-/** Skips a partition that was deleted or reassigned after the plan was made. */
+/** Submits the moves as reassignments, skipping partitions that were deleted or reassigned after the plan was made. */
 export async function submitMoves(
   controller: Pick<MetadataView, 'image' | 'alterReassignments'>,
   moves: readonly ReplicaChange[],

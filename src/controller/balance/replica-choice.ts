@@ -53,7 +53,10 @@ export function planReplicationFactor(
   return { moves, unplaced }
 }
 
-/** A substitute goes to the end of the replicas, so that a survivor becomes the preferred leader. Pinned partitions stay. */
+/**
+ * Plans new replicas for those on dead nodes. They are listed last, so that a surviving replica becomes the preferred leader. Pinned
+ * partitions are skipped.
+ */
 export function* planReplacements(input: BalanceInput, dead: ReadonlySet<NodeId>): PausableWork<ReplicaChangePlan> {
   const chooser = new ReplicaChooser(input.nodes)
   for (const one of input.partitions) {

@@ -71,7 +71,7 @@ class Sampler {
     this.#cursor = partitions.values()
   }
 
-  /** Empty only if no partition of the set is accepted. */
+  /** Returns the next few partitions that `accepts` approves. Empty only if it approves none in the whole set. */
   take(accepts: (planned: PlannedPartition) => boolean): PlannedPartition[] {
     const sample: PlannedPartition[] = []
     for (let left = this.#partitions.size; left > 0 && sample.length < SAMPLE_SIZE; left--) {

@@ -18,7 +18,7 @@ export interface DiskUsage {
 /** Queries the health, disk usage and partition sizes of the cluster's nodes, as seen from this node. */
 export interface ClusterProbe {
   isUp(nodeId: NodeId): boolean
-  /** Whether the node is up and trusted, and has a responsive disk. */
+  /** Whether the node can take new replicas: it is up, is not recovering from data loss, and has a responsive disk. */
   takesReplicas(nodeId: NodeId): boolean
   /** Resolves with undefined if the node does not respond. */
   diskOf(nodeId: NodeId): Promise<DiskUsage | undefined>
@@ -32,7 +32,10 @@ export interface SurveyedPartition extends BalancePartition {
   readonly isMeasured: boolean
 }
 
-/** Reassignments in progress count as complete. A node that can't take replicas is listed without spare bytes. */
+/**
+ * The nodes and partitions of the cluster, as if all running reassignments had finished. A node that can't take replicas has negative
+ * `spareBytes`.
+ */
 export interface ClusterSurvey extends BalanceInput {
   readonly partitions: readonly SurveyedPartition[]
   /** Brokers that are down, or did not report their disks. */
@@ -86,7 +89,7 @@ export async function surveyOf(
     if (disk === undefined || !probe.takesReplicas(nodeId) || isLeaving(image, nodeId)) {
       return { nodeId, rack, machine, spareBytes: -1 }
     }
-    // The nodes of one machine may share a disk.
+    // Divide the free space among the nodes of one machine, because they may share a disk.
     const sharers = machines.filter((other) => other === machine).length
     const usableBytes = (disk.freeBytes - DISK_HEADROOM * disk.totalBytes) / sharers
     return { nodeId, rack, machine, spareBytes: usableBytes - (incomingBytes.get(nodeId) ?? 0) }

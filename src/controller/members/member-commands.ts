@@ -23,21 +23,21 @@ const memberChange = json.variants({
     /** The feature levels that the node's build supports. */
     levels: json.object({ min: json.integer, max: json.integer }),
     listenerNames: json.array(json.string),
-    /** Ids that are in use although the metadata may have forgotten them, after an accepted loss. */
+    /** Further node ids that must not be assigned, because the metadata may have lost their records in an accepted data loss. */
     usedIds: json.array(json.nodeId),
   }),
   /** Marks the node as leaving. The controller then moves its replicas away and removes it. */
   leave: json.object({ nodeId: json.nodeId, validateOnly: json.optional(json.boolean) }),
   /** Cancels `leave`. Replicas that have moved stay where they are. */
   stay: json.object({ nodeId: json.nodeId }),
-  /** REASSIGNMENT_IN_PROGRESS while the node holds a replica or is a metadata voter. */
+  /** Removes a leaving node. Fails with REASSIGNMENT_IN_PROGRESS while the node holds a replica or is a metadata voter. */
   remove: json.object({ nodeId: json.nodeId }),
   setMachine: json.object({ nodeId: json.nodeId, machine: json.nullable(json.string) }),
 })
 export type MemberChange = json.Infer<typeof memberChange>
 export type JoinMember = Extract<MemberChange, { kind: 'join' }>
 
-/** `nodeIdType` is null on an error. */
+/** `nodeId` is null on an error. */
 const memberResult = json.object({ ...RESULT_FIELDS, nodeId: json.nullable(json.nodeId) })
 export type MemberResult = json.Infer<typeof memberResult>
 
@@ -89,7 +89,7 @@ export function decideMemberChange(
   }
   switch (change.kind) {
     case 'leave': {
-      // The controller does not know the caller's ACLs.
+      // Name no topics in the error, because the controller does not know which topics the caller may describe.
       const departure = { nodes: [nodeId], mayName: () => false }
       const obstacle = known.leaving ? undefined : leaveObstacle(image, departure, broker)
       if (obstacle !== undefined) return refused('INVALID_REPLICATION_FACTOR', obstacle)
@@ -159,7 +159,7 @@ function identityProblem(
   if (known !== undefined && nodeId !== null && nodeId !== known.nodeId) {
     return `This data directory was admitted as node ${known.nodeId}, not as node ${nodeId}. Omit --node-id.`
   }
-  // An empty directory at a member's address is usually that member after a failed mount.
+  // Reject a new directory at an existing member's address. It is usually that member, started with its disk not mounted.
   const resident = [...members.values()].find((one) => one !== known && one.raft?.toLowerCase() === raft.toLowerCase())
   if (resident === undefined) return undefined
   return (
@@ -176,7 +176,7 @@ function compatibilityProblem(image: MetadataImage, join: JoinMember): string | 
       'Install the version that the other nodes run.'
     )
   }
-  // Metadata responses on a listener include only the nodes that have that listener.
+  // Require the listeners that all other nodes have, because Metadata responses omit nodes that lack the client's listener.
   const [first = [], ...others] = [...image.brokers.values()]
     .map(({ listeners }) => listeners.map(({ name }) => name))
     .filter((names) => names.length > 0)

@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 
-/** The limit of the full mesh: each pair of nodes costs four connections and their heartbeats. */
+/** The maximum cluster size. Nodes form a full mesh, with four connections and their heartbeats for each pair. */
 export const MEMBERS_MAX = 64
 
 export interface MemberImage {

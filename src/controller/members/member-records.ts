@@ -1,4 +1,4 @@
-// The metadata records of membership, from `Level.MEMBERSHIP` on. Founders need none: their broker records make them members.
+// The metadata records for cluster membership, from `Level.MEMBERSHIP` on. Founding nodes become members through their broker records.
 
 import type { NodeId } from '../../base/brand.ts'
 import { bool, field, nullable, string } from '../../protocol/schema.ts'
@@ -21,7 +21,7 @@ export const member = defineRecord({
     return { ...state, members: new Map(state.members).set(id, entry) }
   },
   snapshot: {
-    // Entries that follow from broker records are left out, so a snapshot below the level has no record of this kind.
+    // Omit members that their broker record fully describes, so that snapshots below `Level.MEMBERSHIP` contain no member records.
     ofCluster: ({ members, brokers }) =>
       [...members.values()].filter((one) => one.leaving || one.machine !== null || !brokers.has(String(one.nodeId))),
   },

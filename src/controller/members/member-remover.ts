@@ -12,7 +12,7 @@ export interface MemberRemoverOptions {
   readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'changeMember'>
 }
 
-/** Polled, because a change of the metadata voters or of the controller is no metadata record. */
+/** The poll interval. Polling is needed because voter and controller changes produce no metadata change event. */
 const CHECK_MS = 500
 
 export class MemberRemover {

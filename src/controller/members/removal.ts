@@ -24,7 +24,7 @@ export const otherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeI
     .filter((one) => one.nodeId !== nodeId && one.machine === String(nodeId))
     .map((one) => one.nodeId)
 
-/** A first shard serves its machine's HTTP port, so it does not leave without the others. */
+/** Returns an error if a machine's first shard would leave without the other shards. The first shard serves the machine's HTTP port. */
 export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): string | undefined {
   const first = nodes.at(-1)!
   const staying = otherShardsOf(image, first).filter((id) => !nodes.includes(id) && !isLeaving(image, id))

@@ -7,8 +7,8 @@ import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.t
 import { nodeIdsOf, targetOf } from '../reassignment/membership.ts'
 
 /**
- * The last feature level that added a record which backups keep. Given a higher level, a 0.2.0 backup process silently misses new
- * topics and reports no lag.
+ * The highest feature level reported to a backup: the last one that added records that backups need. With a higher level, a 0.2.0
+ * backup process would silently miss new topics.
  */
 const BACKUP_LEVEL = Level.TIERS
 
@@ -33,7 +33,7 @@ export function backupImage(image: MetadataImage): MetadataImage {
     members: new Map(),
     removedMembers: new Map(),
     bucketLease: undefined,
-    // A linked topic is restored as an ordinary one.
+    // Omit the links, so that a linked topic is restored as an ordinary topic.
     links: new Map(),
     linkReports: new Map(),
     features: new Map([...image.features, [LEVEL_FEATURE, Math.min(levelOf(image), BACKUP_LEVEL)]]),

@@ -50,7 +50,10 @@ export interface MetadataImage extends MembersImage {
   readonly clientQuotas: ReadonlyMap<string, ClientQuotaImage>
   /** The tiered storage state of each log. Includes deleted topics whose objects still have to be deleted. */
   readonly tiers: ReadonlyMap<LogId, TierState>
-  /** For logs with nothing left in tiered storage, the last active manifest. It keeps a stale change from bringing the tier back. */
+  /**
+   * The last active manifest of each log that has nothing left in tiered storage. Used to reject delayed changes that would re-create
+   * its tiered state.
+   */
   readonly formerManifests: ReadonlyMap<LogId, string>
   /** Undefined until the cluster first uses tiered storage. */
   readonly bucketLease: BucketLease | undefined
@@ -84,9 +87,9 @@ export interface PartitionImage {
   readonly index: number
   /** As Kafka shows them: the preferred leader first; during a reassignment the target, then the replicas that are being removed. */
   readonly replicas: readonly NodeId[]
-  /** Their data directories, in the same order (law R6). */
+  /** The data directory ids of `replicas`, in the same order (law R6). */
   readonly directories: readonly string[]
-  /** Absent until the first reassignment: `replicas` are the initial voters. Read it with `membershipOf`. */
+  /** Absent until the first reassignment; until then, `replicas` are the voters. Use `membershipOf` to handle both cases. */
   readonly membership?: GroupMembership
 }
 

@@ -319,7 +319,6 @@ for (const [name, expected] of Object.entries(STATES)) {
 
 test('an unknown feature level is rejected first, with advice', () => {
   const later = encodeMetadataSnapshot(applyRecord(STATE, { type: 'level', level: 99 }))
-  // Simulates that the remaining bytes are in that level's format.
   const cut = later.subarray(0, 20)
   assert.throws(() => decodeMetadataSnapshot(cut, STATE.offset), /level 99, .* a later one$/)
 })

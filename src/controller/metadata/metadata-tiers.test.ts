@@ -62,7 +62,6 @@ test('a change is reported as refused only if it can never have been applied', a
   assert.equal(await rig(REFUSED).outcomeOf(), 'refused')
   assert.equal(await rig(NOBODY, REFUSED).outcomeOf(), 'refused')
   assert.equal(await rig(NOBODY, LATE, DONE).outcomeOf(), 'done')
-  // The first attempt may have been applied and then replaced by another change.
   assert.equal(await rig(LATE, REFUSED).outcomeOf(), 'unknown')
   assert.equal(await rig(NOBODY).outcomeOf(), 'unknown')
 })
@@ -92,7 +91,6 @@ test('a lost response is recovered by retrying', async () => {
   assert.equal(await outcome, 'done')
   assert.equal(tiers.stateOf(log)?.manifest, 'x')
 
-  // The same, but the tier is removed before the retry, so its objects are already gone.
   await controller.changeTiers([{ ...first, before: 'x', to: null }])
   lost = 1
   const second = tiers.change({ ...change(0, null, 'y'), log })

@@ -1,5 +1,5 @@
-// The tier register, stored in the cluster metadata. Each command costs a commit, so all changes that a node's partitions request in
-// one event loop turn are batched.
+// Reads and changes each log's tiered storage state in the cluster metadata. Each command costs a commit, so the changes of one event
+// loop turn are batched.
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
@@ -27,7 +27,7 @@ const CHANGES_MAX = 250
 const ATTEMPTS_MAX = 3
 const RETRY_MS = 500
 
-/** Implements the tier register (`tiering/tier-register.ts`) for the code that uploads, trims and deletes objects. */
+/** The metadata-backed store of tiered storage state (`tiering/tier-register.ts`), used by the code that uploads and deletes objects. */
 export class MetadataTiers {
   readonly #controller: MetadataTiersOptions['controller']
   readonly #env: Pick<Env, 'clock' | 'timers'>
@@ -44,9 +44,9 @@ export class MetadataTiers {
   }
 
   /**
-   * Never rejects. `done`: the change is committed and applied on this node. `refused`: it was never applied and never will be.
-   * `unknown`: it may have been applied, or may still be. It can then be resubmitted unchanged, but its uploaded objects must be kept
-   * until another committed state shows that nothing references them.
+   * Submits the change, and never rejects. `done`: committed and applied on this node. `refused`: never applied, now or later.
+   * `unknown`: possibly applied; the caller may resubmit the change, but must keep its uploaded objects until a later committed state
+   * shows that they are unreferenced.
    */
   async change(asked: TierChange): Promise<'done' | 'refused' | 'unknown'> {
     const former = this.#controller.image.formerManifests.get(asked.log) ?? null
@@ -56,7 +56,7 @@ export class MetadataTiers {
     do {
       const result = await this.#submit(change)
       if (result.errorCode === ErrorCode.NONE) return 'done'
-      // If an earlier attempt did succeed, another change may have replaced it before this attempt was rejected.
+      // A rejection after a timed-out attempt is inconclusive: that attempt may have succeeded and been replaced by another change.
       if (!isUndecided(result)) return mayBeDone ? 'unknown' : 'refused'
       mayBeDone ||= result.errorCode === ErrorCode.REQUEST_TIMED_OUT
     } while (await loop.again())

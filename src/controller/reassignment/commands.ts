@@ -31,8 +31,8 @@ const configurationReport = json.object({
   stepId: json.nullable(json.number),
 })
 /**
- * A Raft group leader's report of its voters. It is sent while the leader's epoch start is committed with a single (non-joint) voter
- * set that either differs from the recorded one or equals the current step's. A report may be late or duplicated.
+ * A Raft group leader's report of its committed voter set. The leader sends it when that set is not a joint configuration and either
+ * differs from the metadata or completes the current reassignment step. Reports may be late or duplicated.
  */
 export type ConfigurationReport = json.Infer<typeof configurationReport>
 

@@ -43,7 +43,10 @@ export interface ReassignmentDriverOptions {
 const TICK_MS = 500
 /** Changes within this time share one pass. */
 const PASS_DELAY_MS = 5
-/** Longer than a restart takes, because a withdrawn step discards what it has copied. */
+/**
+ * How long a node must be down before moves to it are abandoned. Longer than a restart, because abandoning a move discards the copied
+ * data.
+ */
 export const NODE_GONE_MS = 30_000
 /** Bounds the size of a batch and the time that its decision takes. */
 const TARGETS_PER_PASS_MAX = 500
@@ -58,7 +61,7 @@ export class ReassignmentDriver {
   #isPassDue = false
   /** Planning targets may scan all partitions, so it runs on a tick or a membership change, not after every step. */
   #areTargetsDue = true
-  /** The last image in which no target had to change and no reassignment was running, and the nodes that were up then. */
+  /** The last image and set of live nodes for which there was nothing to do. Planning is skipped while both stay the same. */
   #settled: { readonly image: MetadataImage; readonly up: string } | undefined
   #closed = false
 
@@ -108,11 +111,11 @@ export class ReassignmentDriver {
     const health = this.#health(image)
     const withTargets = this.#areTargetsDue
     this.#areTargetsDue = false
-    // An empty decision would still cost a read barrier.
+    // Plan first and skip the submit if nothing changes, because even an empty decision costs a read barrier.
     const planned = this.#plan(image, health, withTargets)
     if (planned.length === 0) return
     this.#isSubmitting = true
-    // Whatever the outcome, the next change or tick plans again.
+    // The outcome is ignored, because the next metadata change or tick plans again.
     await machine.submit((tip) => ({
       changes: tip.offset === image.offset ? planned : this.#plan(tip, health, withTargets),
       response: undefined,

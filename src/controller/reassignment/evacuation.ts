@@ -1,5 +1,5 @@
-// Plans the targets that the controller sets without being asked: replicas leave the nodes that are leaving, and internal topics get more
-// replicas when the cluster has grown. Pure, so that a preview shows what the controller will do.
+// Plans the controller's automatic reassignments: moving replicas off leaving nodes, and adding replicas to internal topics when the
+// cluster has grown. The functions are pure, so the removal preview uses them too.
 
 import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
@@ -66,7 +66,7 @@ export function planEvacuation(
         const reason = `has no majority while node ${down.join(' and node ')} ${down.length === 1 ? 'is' : 'are'} down`
         refusals.push({ ...key, kind: 'no-majority', reason })
       } else {
-        // A partition that is moving away already is listed with its voters.
+        // If the partition is already moving off the leaving nodes, show its current voters as the origin of the move.
         moves.push({ ...key, from: from.some(leaves) ? from : nodeIdsOf(group.voters), to })
       }
     }
@@ -110,7 +110,10 @@ class TargetPlanner {
     return replicas.every((id) => this.#isStaying(id) && this.#isFirstOfMachine(id, replicas))
   }
 
-  /** Replicas come to share a machine if a shard changes its machine's name, as when shard 0 joins again under a new id. */
+  /**
+   * Whether no earlier replica in the list is on the same machine. Replicas can end up on one machine when a shard rejoins under a
+   * new id.
+   */
   #isFirstOfMachine(nodeId: NodeId, replicas: readonly NodeId[]): boolean {
     if (this.#machines === this.#nodes.size) return true
     const machine = machineNameOf(this.#image, nodeId)
@@ -127,7 +130,7 @@ class TargetPlanner {
     const voters = nodeIdsOf(group.voters)
     const target = nodeIdsOf(targetOf(group))
     const sizeMin = this.#sizeMin(topic, target)
-    // Only a reassignment that the cluster itself needs gives up on a node; one that a user chose waits for it.
+    // Replace a long-dead target node only in moves that the cluster needs. A reassignment that a user requested waits for the node.
     const isNeeded = voters.length < sizeMin || !voters.every((id) => this.#isStaying(id))
     const stays = (id: NodeId): boolean =>
       this.#isStaying(id) &&
@@ -153,7 +156,7 @@ class TargetPlanner {
     return [...all.slice(first), ...all.slice(0, first)]
   }
 
-  /** An internal topic grows only onto nodes that are up: a move to a dead node would be blocked for as long as it is dead. */
+  /** Returns the minimum replication factor of an internal topic. Dead nodes are not counted, because a move to one would block. */
   #sizeMin(topic: TopicImage, target: readonly NodeId[]): number {
     if (!topic.isInternal) return 0
     const nodes = this.#context.nodes.filter(({ nodeId, up }) => up || target.includes(nodeId))

@@ -34,7 +34,7 @@ export function votersRecords(groups: ReadonlyMap<LogId, GroupMembership>): Meta
   return membership === undefined ? records : [{ type: 'metadataVoters', membership }, ...records]
 }
 
-/** A node that holds a replica keeps the directory that the group knows it by. The others must be registered. */
+/** Converts node ids to voters. Current replicas keep their recorded directory id; other nodes must be registered brokers. */
 export function votersForNodes(
   { brokers }: Pick<MetadataImage, 'brokers'>,
   group: GroupMembership,

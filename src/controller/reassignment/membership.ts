@@ -6,13 +6,16 @@ import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 
 export interface GroupMembership {
-  /** The voters that the group was created with. Only these go into a descriptor (law R7). */
+  /** The voters that the group was created with. The on-disk Raft group descriptor always holds these, not the current voters (law R7). */
   readonly initial: readonly Voter[]
   /** The last recorded configuration, the preferred leader first. The group may be ahead of it. */
   readonly voters: readonly Voter[]
-  /** A committed epoch whose configuration is `voters` alone. Undefined until the first report. */
+  /** A leader epoch in which `voters` was the committed, non-joint configuration. Undefined until a leader first reports it. */
   readonly epoch: LeaderEpoch | undefined
-  /** The start offset of `epoch`, or 0 without one. A replica that is created later uses the epoch and this offset as its floor. */
+  /**
+   * The start offset of `epoch`, or 0 if there is no epoch. A replica created later votes for no candidate whose log ends before this
+   * point.
+   */
   readonly startOffset: Offset
   readonly reassignment: Reassignment | undefined
 }
@@ -25,8 +28,8 @@ export interface Reassignment {
   /** Undefined while the reassignment waits for its turn, or for a node that is down. */
   readonly step: ReassignmentStep | undefined
   /**
-   * Nodes that only a withdrawn step named. The group may have begun that step, so they may be voters, and they keep their replicas
-   * until the leader confirms the current step. Empty without a step.
+   * Nodes that a cancelled step was adding. They may already have become voters, so they keep their replicas until the leader
+   * confirms the current step. Empty if there is no step.
    */
   readonly superseded: readonly Voter[]
   /** Wall clock time of the request. */

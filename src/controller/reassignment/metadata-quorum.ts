@@ -11,7 +11,7 @@ export function hasMembershipChanged(image: MetadataImage, founders: readonly No
   return [...image.members.values()].some(({ nodeId, leaving }) => leaving || !founders.includes(nodeId))
 }
 
-/** Like `hasMembershipChanged`, but for whole machines. Until then the founders are the voters, regardless of their number or shards. */
+/** Whether a machine has ever joined or a founding node is leaving. Until then, all founding nodes are the metadata voters. */
 export function haveMachinesChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
   if (image.metadataGroup !== undefined) return true
   return [...image.members.values()].some(({ nodeId, machine, leaving }) =>
@@ -54,8 +54,8 @@ export function chooseMetadataVoters(group: GroupMembership, context: QuorumCont
       if (chosen.length < size && !chosen.some(clashes)) chosen.push(node)
     }
   }
-  // The quorum grows only with nodes that are up. It waits for one that is down rather than shrink below three, but not to keep five:
-  // that would block a removal, and five voters with one down survive no more failures than three.
+  // Grow the quorum only with nodes that are up. Accept a down node to keep three voters, but not to keep five: that would block a
+  // node removal without tolerating more failures.
   const sizeMax = oddQuorumSize(machineCount(nodes))
   const sizeMin = Math.min(sizeMax, oddQuorumSize(voters.length), 3)
   const size = Math.max(sizeMin, oddQuorumSize(machineCount([...present, ...spare])))

@@ -9,7 +9,7 @@ import { withStep } from './transitions.ts'
 
 /** How the controller sees the nodes at this moment. */
 export interface NodeHealth {
-  /** Whether the node is connected and not suspect, so that it can take a new replica. */
+  /** Whether the node can take a new replica: it is connected and is not recovering from possible data loss. */
   isUp(node: NodeId): boolean
   /** Whether the node is connected, so that its replicas count towards a majority. */
   isReachable(node: NodeId): boolean
@@ -52,7 +52,7 @@ export function planSteps(
     } else if (nodeIdsOf(votersWithout(step.voters, voters)).some(health.isGone)) {
       planned.set(moving.id, withStep(moving.membership, voters, stepId))
     } else if (hasMajority(voters, health.isReachable)) {
-      // A group without a majority makes no progress, and must not hold up the others.
+      // Only steps that have a majority count against the per-node limit, so that stuck groups do not block the others.
       occupy(changedNodes(voters, step.voters))
     }
   }
@@ -94,8 +94,8 @@ interface StepChoice {
 
 /**
  * Returns the voters after the next step, or undefined if the group must wait. A step swaps, adds or removes one replica, so that
- * both the old and the new set survive any single node failure. A change between one and three voters is a single step, because two
- * voters cannot repair a suspect replica.
+ * both the old and the new set survive any single node failure. A change between one and three voters is a single step, because a
+ * group of two cannot recover if one replica loses data.
  */
 export function nextVoters(choice: StepChoice): readonly Voter[] | undefined {
   const { voters, health, canChange } = choice

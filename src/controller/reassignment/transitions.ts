@@ -1,7 +1,7 @@
-// How a group's membership changes: pure functions from one `GroupMembership` to the next.
+// Pure functions that compute a Raft group's next `GroupMembership`.
 //
-// A step that was published may be under way in the group, whatever the controller decides later. It is therefore never dropped, only
-// replaced by a step with a higher id, and a reassignment ends only when the leader has confirmed its last step.
+// The group's leader may already be executing a published reassignment step. So a step is never dropped, only replaced by one with a
+// higher id, and a reassignment ends only when the leader has confirmed the last step.
 
 import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -21,7 +21,7 @@ export interface StepStamp {
   readonly nowMs: number
 }
 
-/** An accepted loss may shorten the metadata log, so the offset alone could go back. */
+/** Step ids jump by this much after each accepted metadata loss, so that they keep increasing even if the metadata log got shorter. */
 const STEP_IDS_PER_ERA = 1_000_000_000_000
 
 export const stepIdOf = ({ offset }: Pick<MetadataImage, 'offset'>, era: number): number =>
@@ -44,7 +44,7 @@ export function withNewTarget(
   }
   const next = { ...group, reassignment }
   if (reassignment.step === undefined) return settled(next)
-  // A step that also leads to the new target keeps what it has copied.
+  // Keep the running step if it also leads towards the new target, so that the data already copied is not discarded.
   const added = votersWithout(reassignment.step.voters, group.voters)
   const removed = votersWithout(group.voters, reassignment.step.voters)
   const isOnTheWay =
@@ -52,7 +52,7 @@ export function withNewTarget(
   return isOnTheWay ? next : withStep(next, group.voters, stepId)
 }
 
-/** Sets the step of a running reassignment. With the recorded voters, it withdraws the current step. */
+/** Sets the next step of a running reassignment. Passing the group's current voters cancels the step in progress. */
 export function withStep(group: GroupMembership, voters: readonly Voter[], stepId: number): GroupMembership {
   const reassignment = group.reassignment!
   const superseded = votersWithout(replicaHoldersOf(group), unionOf(group.voters, voters))
@@ -64,7 +64,7 @@ export function withStep(group: GroupMembership, voters: readonly Voter[], stepI
 export function withReport(group: GroupMembership, report: ConfigurationReport, stepId: number): GroupMembership {
   const { epoch, startOffset } = report
   const isKnown = areSameVoters(group.voters, report.voters)
-  // An epoch has one configuration.
+  // Ignore stale reports. A different voter set must come with a higher epoch, because each epoch has exactly one configuration.
   if (group.epoch !== undefined && epoch < group.epoch + (isKnown ? 0 : 1)) return group
   const kept = group.voters.filter((voter) => hasVoter(report.voters, voter))
   const recorded = { ...group, voters: unionOf(kept, report.voters), epoch, startOffset }
@@ -74,7 +74,7 @@ export function withReport(group: GroupMembership, report: ConfigurationReport, 
     return isKnown && epoch === group.epoch ? group : settled(recorded)
   }
   if (!areSameVoters(step.voters, report.voters)) {
-    // The group completed a withdrawn step. The current step was planned from different voters, so withdraw it too.
+    // The group completed a step that had been cancelled. Cancel the current step too, because it was planned from the old voters.
     if (!isKnown) return withStep(recorded, recorded.voters, stepId)
   } else if (report.stepId === step.id) {
     const confirmed = { ...reassignment, step: undefined, superseded: [] }

@@ -45,8 +45,8 @@ export function defineRecord<Fields>(definition: RecordDefinition<Fields>): Reco
 type FieldsOf<F extends readonly Field[]> = DecodedValue<ReturnType<typeof struct<F>>>
 
 /**
- * Builds a record codec. `name` appears in errors. `read` is the range of versions that this build reads. `written` stays at an
- * earlier version until the active feature level guarantees that every node reads the latest.
+ * Builds a record codec. `name` appears in errors, and `read` is the range of versions that can be decoded. `written` is the version
+ * to encode; it must be one that every node at the active feature level can read.
  */
 export function recordFormat<const F extends readonly Field[]>(
   name: string,

@@ -1,5 +1,5 @@
-// The metadata record that activates a feature level (`base/format-level.ts`). It has its own type and precedes all other records of
-// its level, so that builds without feature levels reject it. They would accept a feature record and then meet unknown formats.
+// The metadata record that activates a feature level (`base/format-level.ts`). It is a separate record type so that builds without
+// feature levels stop here, instead of replaying on into formats that they cannot read.
 
 import { assert } from '../../base/assert.ts'
 import { Level, LEVEL_FEATURE, unsupportedLevelProblem } from '../../base/format-level.ts'

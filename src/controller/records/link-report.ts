@@ -1,4 +1,4 @@
-// What a link process could not copy. The record replaces the report with the same source and selection.
+// The metadata record with a cluster link's problem report. It replaces the earlier report for the same source cluster and topic selection.
 
 import { assert } from '../../base/assert.ts'
 import { LINK_REPORTS_MAX, linkReportKey } from '../../base/link-report.ts'

@@ -10,7 +10,7 @@ export const tier = defineRecord({
   form: recordFormat('TierRecord', [
     field('topicId', uuid),
     field('partition', int32),
-    /** The active manifest. Without `tier`, the last active one, or null if the log can never be tiered again. */
+    /** The name of the active manifest. If `tier` is null, the last active manifest, or null if the log can never be tiered again. */
     field('manifest', nullable(string)),
     field(
       'tier',

@@ -27,7 +27,7 @@ export function withTopic(state: MetadataState, topic: TopicImage): MetadataStat
   return { ...state, topics: state.topics.with(topic.name, topic), topicsById: state.topicsById.with(topic.id, topic) }
 }
 
-/** Uses the directory ids that are registered at this point in the log, so the result is the same on every node. */
+/** Builds new partitions with the brokers' currently registered directory ids, which are the same on every node that replays the log. */
 export function newPartitions(
   state: MetadataState,
   assignments: readonly (readonly NodeId[])[],

@@ -124,7 +124,7 @@ function contentContract(check: Check): void {
     const file = await disk.open(`${root}/a`, 'create')
     const createdMs = (await disk.modifiedMs(`${root}/a`)) ?? 0
     let writtenMs = createdMs
-    // Kernels stamp files with the time of their last tick, so write until the time changes.
+    // File modification times have a coarse resolution, so keep writing until the time changes.
     for (let i = 0; i < 10_000 && writtenMs === createdMs; i++) {
       await file.write([testBytes(1)], i)
       writtenMs = (await disk.modifiedMs(`${root}/a`)) ?? 0

@@ -8,7 +8,7 @@ import { type ConnectTls, type ListenTls, type TlsIdentity } from '../tls.ts'
 import type { WithNetwork, NetworkSubject } from './network-contract.ts'
 
 export interface TlsSubject {
-  /** The CA certificate that signed the next three identities. */
+  /** The CA certificate that signed `server`, `renewed` and `client`. */
   readonly authority: Uint8Array
   readonly server: TlsIdentity
   readonly renewed: TlsIdentity
@@ -63,7 +63,7 @@ export function tlsContract(name: string, withNetwork: WithNetwork, certificates
   const check = (what: string, body: (subject: NetworkSubject) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withNetwork(body))
   }
-  /** Sends the greeting and returns the reply, whose text is '' if the connection closed without one. */
+  /** Connects, sends `hello` and returns the reply. The reply's text is '' if the connection closed without one. */
   const say = async (
     { client: from }: NetworkSubject,
     to: { readonly host: string; readonly port: number },
@@ -109,7 +109,7 @@ export function tlsContract(name: string, withNetwork: WithNetwork, certificates
       )
       assert.equal(heard?.text ?? '', '')
     }
-    // A plaintext client.
+    // A plaintext client is rejected too.
     assert.equal((await say(subject, listener.address))?.text, '')
     assert.deepEqual([accepted.length, refused.length], [0, 3])
     const through = await say(subject, listener.address, { authorities: authority, identity: client })

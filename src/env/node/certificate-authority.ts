@@ -84,7 +84,7 @@ export class CertificateAuthority implements Issued {
     return new CertificateAuthority(name, privateKey, certificate)
   }
 
-  /** Loads a CA that `make` created. Returns undefined if it is not such a CA, or the key does not match the certificate. */
+  /** Loads a CA that `make` created. Returns undefined for any other kind of certificate, or if the key does not match. */
   static from({ certificate, key }: Issued): CertificateAuthority | undefined {
     try {
       const known = new X509Certificate(certificate)
@@ -93,7 +93,7 @@ export class CertificateAuthority implements Issued {
       const isOurs = own.asymmetricKeyType === 'ec' && known.ca && known.checkPrivateKey(own)
       return name !== undefined && isOurs ? new CertificateAuthority(name, own, certificate) : undefined
     } catch {
-      // Node's error says only that the text is not a certificate or key, so it is not worth reporting.
+      // The certificate or key could not be parsed. Node's error adds no useful detail.
       return undefined
     }
   }
@@ -113,8 +113,8 @@ export class CertificateAuthority implements Issued {
   }
 
   /**
-   * Issues a client certificate. It is also valid for servers only if it has hosts, because otherwise a client named like a host
-   * could impersonate that host.
+   * Issues a certificate for client authentication and, if `hosts` is not empty, for server authentication too. A certificate without
+   * hosts is client-only, so that a client named after a host cannot impersonate that host.
    */
   issue(name: string, { hosts, days }: IssueOptions): Issued {
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -197,7 +197,7 @@ function timeOf(ms: number): Buffer {
   return digits < '2050' ? der(UTC_TIME, [Buffer.from(digits.slice(2))]) : der(LONG_TIME, [Buffer.from(digits)])
 }
 
-/** The key identifier. Any digest of the key is valid. */
+/** Derives the key identifier. X.509 allows any digest of the public key, so this uses truncated SHA-256. */
 function keyId(key: KeyObject): Buffer {
   const bytes = key.export({ type: 'spki', format: 'der' })
   return createHash('sha256').update(bytes).digest().subarray(0, 20)

@@ -1,5 +1,5 @@
-// Child processes of the development supervisor. Each child's standard input is a pipe from the parent, so it notices when the parent
-// dies for any reason. The child program is responsible for exiting then.
+// Starts child processes for the development supervisor. Each child's standard input is a pipe that closes when the parent dies for
+// any reason. The child program must watch for that and exit.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 
@@ -28,7 +28,7 @@ export interface Child {
   readonly pid: number | undefined
   /** Does nothing if the process has already exited. */
   signal(name: ChildSignal): void
-  /** Sends SIGSTOP. If the parent dies, a guard resumes the child so that it can notice. */
+  /** Sends SIGSTOP. If the parent dies meanwhile, a watchdog process resumes the child so that the child can exit. */
   pause(): void
   resume(): void
 }
@@ -72,7 +72,7 @@ export function startChild(spec: ChildSpec): Child {
   }
 }
 
-/** Starts a shell that sends `signal` to `pid` when this process dies, which it detects by the end of its standard input. */
+/** Starts a watchdog shell that sends `signal` to `pid` when this process dies. The shell waits for its stdin pipe to close. */
 export function startGuard(pid: number, signal: 'CONT' | 'KILL'): ChildProcess {
   const script = `trap '' INT TERM HUP; read _; kill -${signal} ${pid}`
   const guard = spawn('/bin/sh', ['-c', script], { stdio: ['pipe', 'ignore', 'ignore'] })

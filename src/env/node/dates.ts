@@ -7,7 +7,7 @@ export function localOffsetMs(atMs: number): number {
   return -new Date(atMs).getTimezoneOffset() * 60_000
 }
 
-/** A clock without a current time, for parsing times in files, which are read later than they were written. */
+/** The local time zone without a current time. Use it to parse times stored in files, where "now" has no meaning. */
 export const localClock: UserClock = { nowMs: undefined, offsetMs: localOffsetMs }
 
 /** Formats a local time as `2026-01-31 12:00:00 +01:00`, with milliseconds if they are not zero. */

@@ -13,7 +13,7 @@ export function lockFile(path: string): { release(): void } {
   try {
     if (!begin(database)) throw new DiskError('LOCKED', 'lock', path, holderOf(database))
     recordHolder(database)
-    // Recording the holder committed the transaction, so another process may have taken the lock in between.
+    // Take the lock again, because recording the holder committed the transaction. Another process may have won in between.
     if (!begin(database)) throw new DiskError('LOCKED', 'lock', path, holderOf(database))
   } catch (error) {
     database.close()
@@ -52,7 +52,7 @@ function recordHolder(database: DatabaseSync): void {
   try {
     database.exec(`PRAGMA user_version = ${process.pid}; COMMIT`)
   } catch {
-    // On a full disk the lock must still be taken, even though the holder cannot be recorded.
+    // Recording the holder is best effort, so that locking also works on a full disk.
     if (database.isTransaction) database.exec('ROLLBACK')
   }
 }
@@ -63,7 +63,7 @@ function holderOf(database: DatabaseSync): string {
     if (pid === process.pid) return 'held by this process'
     return pid > 0 ? `held by process ${pid}` : 'held by another process'
   } catch {
-    // The holder is writing its id right now.
+    // The read can fail while the lock holder is writing its process id.
     return 'held by another process'
   }
 }

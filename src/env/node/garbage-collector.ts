@@ -4,14 +4,15 @@
 import { nodeSupports } from './runtime.ts'
 
 export const FLAGS = [
-  // By default, each dozen megabytes of buffers start a full collection, which takes over half of a busy node's CPU time.
+  // Without this flag, every dozen or so megabytes of buffers trigger a full GC, costing over half of a busy node's CPU time.
   '--external-memory-accounted-in-global-limit',
-  // V8's own estimate allows only 8 MB of growth at a steady rate, so that pauses dominate the p99 latency, and far too much at full
-  // load. This percentage is affordable only because storage reuses its buffers (`storage/cache/memory-pool.ts`).
+  // Let the heap grow by a fixed 40% between full GCs. V8's adaptive limit allows only 8 MB under steady load, so GC pauses dominate
+  // p99 latency, and allows far too much at full load. 40% is affordable only because storage reuses its buffers
+  // (`storage/cache/memory-pool.ts`).
   '--heap-growing-percent=40',
-  // Little survives a scavenge, so several threads spend more time sharing the work than doing it.
+  // Few objects survive a young-generation GC, so coordinating several threads costs more than it saves.
   '--no-parallel-scavenge',
-  // Bounds the dead network buffers between two scavenges. The young generation's own size is set in `bin/chronik`.
+  // Limits how many dead network buffers pile up between young-generation GCs. `bin/chronik` sets that generation's size.
   '--scavenger-max-new-space-capacity-mb=8',
 ]
 

@@ -16,7 +16,7 @@ export function handOver(older: string, launcherUrl: URL, args: readonly string[
     process.removeAllListeners('warning')
     process.execve(launcher, [launcher, ...args], environment)
   }
-  // The node runs in a child process, so the watchdog must not be tied to this pid.
+  // Chronik will run in a child process, so systemd's watchdog must not expect notifications from this pid.
   if (environment['WATCHDOG_PID'] === String(process.pid)) delete environment['WATCHDOG_PID']
   const child = spawn(launcher, args, { stdio: 'inherit', env: environment })
   const forwarded = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

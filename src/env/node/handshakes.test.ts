@@ -6,7 +6,7 @@ import * as tls from 'node:tls'
 import { boundHandshakes } from './handshakes.ts'
 import { TestAuthority } from './testing/certificates.ts'
 
-// This test must run first, because it would count the handles that other tests leave behind.
+// This test must run first, because it counts open handles and other tests may leave some behind.
 test('a connection keeps the process alive only after its handshake', async (t) => {
   const server = createServer()
   const through = boundHandshakes(server, 2)

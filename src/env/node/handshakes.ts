@@ -1,11 +1,11 @@
-// Limits pending TLS handshakes. Code above the network port never sees these connections, so it cannot limit them.
+// Limits the number of pending TLS handshakes. This is done here because higher layers see only completed connections.
 
 import type { Server, Socket } from 'node:net'
 import { plainHost } from './plain-host.ts'
 
 /**
- * Returns a function to call for each socket whose handshake has completed. At the limit, the oldest pending connection is closed. A
- * real client finishes quickly, so it succeeds however many idle connections others hold open.
+ * Keeps at most `max` handshakes pending by closing the oldest one. Idle connections therefore cannot lock out real clients, which
+ * finish quickly. Call the returned function for each socket that completes its handshake.
  */
 export function boundHandshakes(server: Server, max: number): (socket: Socket) => void {
   /** The pending connections, oldest first. */
@@ -18,7 +18,7 @@ export function boundHandshakes(server: Server, max: number): (socket: Socket) =
     }
     const key = otherSideOf(socket)
     underWay.set(key, socket)
-    // A pending handshake must not keep the process alive, because no caller could close it at shutdown.
+    // Do not let a pending handshake keep the process alive: callers never see this socket, so they cannot close it at shutdown.
     socket.unref()
     socket.once('close', () => {
       if (underWay.get(key) === socket) underWay.delete(key)
@@ -35,8 +35,8 @@ export const otherSideOf = ({ remoteAddress, remotePort }: Pick<Socket, 'remoteA
   `${remoteAddress} ${remotePort}`
 
 /**
- * The address of a TLS client, also after it has reset the connection, when the kernel no longer reports it. The TCP socket underneath has
- * cached it since `boundHandshakes` read it; Node.js has no public name for that socket.
+ * The IP address of a TLS client. After a connection reset the kernel no longer reports the address, so this falls back to the value
+ * cached on the underlying TCP socket (Node's private `_parent`) when `boundHandshakes` read it.
  */
 export function clientHostOf(socket: Socket & { readonly _parent?: Socket | null }): string {
   return plainHost(socket.remoteAddress ?? socket['_parent']?.remoteAddress)

@@ -21,7 +21,7 @@ export type LookUp = (
 export interface Destination extends NetAddress {
   /** Absent if `host` is an IP address. */
   readonly lookup?: LookupFunction
-  /** The connect timeout for each address while another one remains to be tried. */
+  /** The connect timeout for every address except the last. */
   readonly autoSelectFamilyAttemptTimeout?: number
 }
 
@@ -82,7 +82,7 @@ export class HostNames {
       }
     }
     const one: Waiting = { take: ending(take), fail: ending(fail) }
-    // The timer is unref'd, because the lookup itself already keeps the process alive for longer than is desirable.
+    // Unref the timer, so that a pending lookup's timeout does not also delay process exit.
     const timeout = setTimeout(() => {
       one.fail(new NetError('EAI_AGAIN', `no DNS server responded within ${timeoutMs} ms`))
     }, timeoutMs).unref()
@@ -97,7 +97,7 @@ export class HostNames {
     while (this.#running < this.#runningMax) {
       const host = this.#queue.shift()
       if (host === undefined) return
-      // All callers may have timed out by now.
+      // Skip the lookup if all of its callers have already timed out.
       if (this.#waitersByHost.get(host)?.size === 0) this.#waitersByHost.delete(host)
       else this.#begin(host)
     }

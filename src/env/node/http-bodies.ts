@@ -1,4 +1,4 @@
-// Reads the bodies of one port's requests. They are read before their callers are authenticated, so their memory is bounded.
+// Reads HTTP request bodies for one listener. Memory use is capped, because bodies are read before authentication.
 
 import type { IncomingMessage } from 'node:http'
 import { HTTP_BODY_BYTES_MAX, HTTP_LARGE_BODIES_BYTES_MAX, type HttpResponse, type LargeBodies } from '../http.ts'

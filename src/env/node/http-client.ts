@@ -23,7 +23,7 @@ export interface HttpAnswer {
   readonly body: string
 }
 
-/** A page of partitions is at most a few MB. */
+/** The response size limit. The largest response, a page of partitions, is only a few MB. */
 const ANSWER_BYTES_MAX = 64 * 1024 * 1024
 
 /** Fails with `NetError`. After `ECONNREFUSED` nothing was sent. After `ETIMEDOUT` or any other code the outcome is unknown. */

@@ -47,7 +47,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
     const patience = new RequestTimer({ timeoutMs, timesPauses }, () =>
       fail(new NetError('ETIMEDOUT', `no response in ${timeoutMs} ms`)),
     )
-    // An idle timeout starts once the request has a socket. Before that it waits for other requests, which have their own timeouts.
+    // Start an idle timeout only once the request has a socket, so that time queued in the connection pool does not count.
     if (timesPauses) sent.on('socket', () => patience.begin())
     else patience.begin()
     sent.on('error', broken)
@@ -60,7 +60,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
       let [position, bytes] = [0, 0]
       const finish = (): void => {
         patience.end()
-        // A server that responds before it has the whole body does not want the rest.
+        // Close the connection if the server responded before the upload finished, or if the requested range has been read.
         if (!sent.writableEnded || position > to) sent.destroy()
         resolve({ status, headers, body: Buffer.concat(chunks) })
       }
@@ -125,16 +125,16 @@ class RequestTimer {
 
 function begin(exchange: Exchange): ClientRequest {
   const { tls, host, port, method, path, headers, agent, names, timeoutMs } = exchange
-  // The lookup times out before the request does, so that the error names DNS as the cause.
+  // Give the DNS lookup half the request timeout, so that a DNS failure is reported as such rather than as a timeout.
   const lookup = names && { lookup: names.lookupWithin(timeoutMs / 2) }
   const to = { host, port, method, path, headers, agent: agent ?? false, ...lookup }
   try {
-    // An import would evaluate all of the module's exports, including Node's WebSocket client, which costs 10 MB of memory.
+    // Use `getBuiltinModule`, because an `import` would also load Node's WebSocket client, which costs 10 MB of memory.
     return tls === undefined
       ? process.getBuiltinModule('node:http').request(to)
       : process.getBuiltinModule('node:https').request({ ...to, ...connectOptionsOf(tls) })
   } catch (error) {
-    // A configured header or CA certificate is invalid.
+    // Node throws here if a configured header or CA certificate is invalid.
     throw new NetError('EINVAL', error instanceof Error ? error.message : String(error))
   }
 }

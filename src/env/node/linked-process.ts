@@ -1,4 +1,4 @@
-// A second process of this program that exchanges messages with its parent, shares its output, and never outlives it.
+// Runs this program again as a child process with an IPC channel. The child shares the parent's output and dies with the parent.
 
 import { spawn } from 'node:child_process'
 import { type ChildExit, startGuard } from './child-process.ts'
@@ -17,7 +17,7 @@ export interface LinkedEvents<Received> {
   onExit(how: ChildExit): void
 }
 
-/** A send fails only if the other process is gone, which an event reports. */
+/** Ignores send errors. A send fails only if the other process has exited, which the exit event reports. */
 const ignoreClosedChannel = (): void => {}
 
 export function startLinked<Sent extends object, Received>(
@@ -29,7 +29,7 @@ export function startLinked<Sent extends object, Received>(
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     serialization: 'advanced',
   })
-  // A process that hangs or is paused can't notice that its parent has died.
+  // A watchdog kills the child if this process dies, because a hung or paused child would not notice.
   const guard = child.pid === undefined ? undefined : startGuard(child.pid, 'KILL')
   let failure: { readonly error: string } | undefined
   child.on('error', ({ message }) => (failure = { error: message }))

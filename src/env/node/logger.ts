@@ -9,7 +9,7 @@ export interface LogOptions {
   readonly json?: boolean
   /** Writes one line, including its newline. Default: standard error. */
   readonly write?: (line: string) => void
-  /** For tests. */
+  /** Overrides the clock, for tests. */
   readonly now?: () => Date
 }
 

@@ -4,12 +4,12 @@
 
 import { readFileSync } from 'node:fs'
 
-/** Resolver options (resolv.conf(5)). On most networks they allow as much total time as the default of twice five seconds. */
+/** Resolver options (resolv.conf(5)): five attempts of one second each, instead of the default two of five seconds. */
 const RESOLVER_OPTIONS = 'timeout:1 attempts:5'
 const RESOLVER_FILE = '/etc/resolv.conf'
 const RETRY_OPTIONS_PATTERN = /^options\b.*\b(timeout|attempts):/m
 
-/** Must be called before the first lookup. Existing resolver settings take precedence. */
+/** Sets `RES_OPTIONS` unless resolver timeouts are already configured. Must be called before the first DNS lookup. */
 export function prepareLookUps(environment: NodeJS.ProcessEnv = process.env, resolverFile = RESOLVER_FILE): void {
   if (environment['RES_OPTIONS'] === undefined && !configuresRetries(resolverFile)) {
     environment['RES_OPTIONS'] = RESOLVER_OPTIONS

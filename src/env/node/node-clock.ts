@@ -19,7 +19,7 @@ export class NodeTimers implements Timers {
     assert(delayMs >= 0, () => `delay ${delayMs}`)
     const dueMs = performance.now() + delayMs
     let timeout: NodeJS.Timeout
-    // Node counts whole milliseconds and may fire a fraction of one early.
+    // Node's timers may fire slightly early and have a maximum delay, so set a new timer if any time is left.
     const fire = (): void => {
       const leftMs = dueMs - performance.now()
       if (leftMs <= 0) callback()

@@ -23,7 +23,7 @@ export class NodeConnection implements Connection {
   /** The chunks written in this event loop turn and not yet passed to the socket. */
   #chunks: Uint8Array[] = []
   #chunksBytes = 0
-  /** The `onTaken` callbacks of those chunks. */
+  /** The `onTaken` callbacks for `#chunks`. */
   #awaiting: (() => void)[] = []
   #wantsDrain = false
   #paused = false
@@ -99,7 +99,7 @@ export class NodeConnection implements Connection {
     this.#socket.uncork()
   }
 
-  /** Returns a write callback that notifies `awaiting`. Chunks are written in order, so the last chunk's callback covers all. */
+  /** Returns the write callback for the last chunk, which calls all `awaiting` callbacks. Earlier chunks are written by then. */
   #writeCallbackFor(awaiting: readonly (() => void)[]): (error?: Error | null) => void {
     this.#awaiting = []
     return (error) => {
@@ -143,12 +143,12 @@ export class NodeConnection implements Connection {
 
   #end(): void {
     this.#ending = true
-    // Use a single `end` call, because Node rejects `write` once the peer has closed.
+    // Pass the remaining bytes to `end`, because Node rejects `write` once the peer has closed its side.
     const chunks = this.#takeChunks()
     if (chunks.length > 0) this.#socket.end(Buffer.concat(chunks))
     else this.#socket.end()
-    // Keep reading and discarding input. With unread bytes the kernel would send a reset, and the peer could lose our last response.
-    // A peer that stops reading or never closes is disconnected.
+    // Keep reading and discarding input, because closing with unread bytes sends a TCP reset, which could drop our last response. The
+    // timer below disconnects a peer that stops reading or never closes.
     this.#socket.resume()
     let left = -1
     const linger = (): void => {
@@ -165,7 +165,7 @@ export class NodeConnection implements Connection {
     this.#closed = true
     const hasUnread = !this.#ending && this.#socket.readableLength > 0
     this.#ending = true
-    // A destroyed stream still returns its buffered data.
+    // `read()` still returns buffered data after the socket has been destroyed.
     const unread: Uint8Array | null = hasUnread ? this.#socket.read() : null
     this.#handlers.onClose(this.#error, unread ?? undefined)
   }

@@ -53,7 +53,7 @@ test('reads do not wait behind syncs if there are enough threads', () => {
   }
 })
 
-// Only a power failure would reveal a missing flag, so it needs its own test.
+// Check the O_DSYNC flag directly, because only a power failure would otherwise reveal that it is missing.
 test(
   'on Linux each write to a file of the commit lane is durable by itself',
   { skip: process.platform !== 'linux' },

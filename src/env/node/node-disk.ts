@@ -23,8 +23,8 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
 }
 
 /**
- * On Linux, O_DSYNC combines a write and an fdatasync of the same bytes in one call. On other systems it is missing, or may leave the
- * bytes in the drive's cache (macOS).
+ * The open flag that makes each write durable without a separate fdatasync. Used only on Linux, because elsewhere O_DSYNC is missing
+ * or may leave the bytes in the drive's cache (macOS).
  */
 const WRITE_THROUGH = process.platform === 'linux' ? O_DSYNC : 0
 
@@ -123,7 +123,7 @@ export class NodeDisk implements Disk {
   }
 
   async lock(path: string): Promise<{ release(): Promise<void> }> {
-    // SQLite would report a missing directory only as "unable to open database file".
+    // Check the directory first, because SQLite would report its absence only as "unable to open database file".
     const parent = await this.stat(dirname(path))
     if (parent === undefined) {
       throw new DiskError('ENOENT', 'lock', path, 'its directory does not exist')
@@ -143,8 +143,8 @@ function kindOf(entry: { isDirectory(): boolean }): EntryKind {
 }
 
 /**
- * The unit of statfs's block counts is `f_frsize`. `f_bsize` is the preferred transfer size, which is 256 times as large on virtiofs.
- * Early releases of Node 24 report only `bsize`.
+ * The size of the blocks that statfs counts, which is `f_frsize`. `f_bsize` can be 256 times larger (on virtiofs), so it is only a
+ * fallback for early releases of Node 24, which do not report `frsize`.
  */
 export function fragmentBytes(stats: { readonly bsize: number; readonly frsize?: number }): number {
   return stats.frsize !== undefined && stats.frsize > 0 ? stats.frsize : stats.bsize

@@ -103,7 +103,7 @@ export class NodeFile implements DiskFile {
     return stats.size
   }
 
-  /** Waits for calls in progress first, because the descriptor number could otherwise be reused while they run. */
+  /** Closes the file after pending calls finish. Otherwise those calls could hit another file that reuses the descriptor. */
   async close(): Promise<void> {
     if (this.#closing) throw this.#closedError('close')
     this.#closing = true

@@ -60,7 +60,7 @@ export class NodeHost implements Host {
     const timer = setInterval(() => {
       const nowMs = performance.now()
       late(Math.max(0, nowMs - dueMs) / 1000)
-      // setInterval schedules the next run relative to this one.
+      // Measure from now, because `setInterval` schedules each run relative to the previous one.
       dueMs = nowMs + LOOP_WATCH_MS
     }, LOOP_WATCH_MS)
     timer.unref()

@@ -81,7 +81,7 @@ test('a health probe gets a response even when other clients hold all connection
     }),
   )
   const ask = async (): Promise<string> => (await fetch(`http://127.0.0.1:${port}/`)).text()
-  // More requests than there are overflow connections, which works because each closes after its response.
+  // Send more requests than there are reserve connections, to check that each one is freed after its response.
   for (let i = 0; i < 40; i++) assert.equal(await ask(), 'crowded')
   for (const socket of kept) socket.destroy()
   while ((await ask()) !== 'room');

@@ -19,11 +19,11 @@ import { toNetError } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
 const LIMITS = {
-  /** A client that has not sent its request by then is disconnected. */
+  /** A client that has not sent its whole request within this many milliseconds is disconnected. */
   requestTimeout: 10_000,
   headersTimeout: 10_000,
   keepAliveTimeout: 5_000,
-  /** The cursor of a record page holds an offset per partition, and a topic may have thousands of partitions. */
+  /** Large, because the paging cursor in a URL holds one offset per partition, and a topic may have thousands of partitions. */
   maxHeaderSize: 128 * 1024,
 } as const
 /** The number of overflow connections beyond HTTP_CONNECTIONS_MAX. Further ones are closed immediately. */
@@ -39,7 +39,7 @@ export class NodeHttp implements Http {
     answer: AnswerHttp,
     { tls, largeBodies }: HttpListenOptions = {},
   ): Promise<NetListener> {
-    // An import would evaluate all of the module's exports, including Node's WebSocket client, which costs 10 MB of memory.
+    // Use `getBuiltinModule`, because an `import` would also load Node's WebSocket client, which costs 10 MB of memory.
     const { createServer } = process.getBuiltinModule('node:http')
     const bodies = new RequestBodies(largeBodies)
     const server = createServer(LIMITS, (request, response) => {
@@ -144,7 +144,7 @@ async function sendPieces(response: ServerResponse, pieces: AsyncIterable<string
     }
     response.end()
   } catch {
-    // The body's producer reports the error. The client must see that the body is incomplete.
+    // Abort the connection so that the client sees an incomplete body. The code that produces the body reports the error.
     response.destroy()
   }
 }
@@ -161,7 +161,7 @@ function takenOrGone(response: ServerResponse): Promise<void> {
   })
 }
 
-/** Closes open connections without waiting for them, because health checks are short. */
+/** Stops the server and closes open connections without waiting for their requests to finish. */
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve())

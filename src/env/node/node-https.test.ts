@@ -50,7 +50,6 @@ const der = ({ certificates }: TlsIdentity): string => Buffer.from(certificatesI
 
 test('the port serves both HTTPS and plain HTTP', async () => {
   await serve()
-  // Long enough to arrive in many chunks.
   const text = 'x'.repeat(60_000)
   for (const tls of [undefined, trust]) {
     const { encrypted, bytes } = await said(tls, text)
@@ -145,7 +144,7 @@ test('bytes that are neither HTTP nor TLS close only their own connection', asyn
     await once(socket, 'close')
   }
   assert.equal((await said(trust))['encrypted'], true)
-  // A silent connection must not delay closing the listener either.
+  // An open connection that sends nothing must not delay closing the listener.
   const silent = connect(listener!.address.port, '127.0.0.1')
   await once(silent, 'connect')
   silent.on('error', () => undefined)

@@ -30,12 +30,12 @@ export function speakBoth(
   address: NetAddress,
   { tls, onHttp, silentMsMax = SILENT_MS_MAX }: BothOptions,
 ): SpeaksBoth {
-  // Node's own listener, which parses HTTP from a socket. Its HTTPS server passes a TLS socket to the same function.
+  // Take Node's own connection listener, which parses HTTP from any socket, so that it can be given plain or TLS sockets.
   const [readHttp] = server.listeners('connection') as ((this: Server, socket: Socket) => void)[]
   if (readHttp === undefined) throw new Error('the HTTP server has no connection listener')
   const open = new Set<Socket>()
   const speakHttp = (socket: Socket): void => {
-    // Clear the timeout, including on the TCP socket beneath a TLS one. From here on, the HTTP server's idle timeout applies.
+    // The protocol is now known, so clear the detection timeout on the raw socket. The HTTP server's idle timeout takes over.
     for (const one of open) if (otherSideOf(one) === otherSideOf(socket)) one.setTimeout(0)
     readHttp.call(server, socket)
     onHttp(socket)
@@ -59,7 +59,7 @@ export function speakBoth(
       socket.pause()
       socket.unshift(beginning)
       if (beginsTls(beginning)) {
-        // The HTTP server allows half-open connections, but TLS treats the client's end of stream as a close.
+        // Undo the HTTP server's half-open setting, so that the TLS socket closes when the client ends its stream.
         socket.allowHalfOpen = false
         encrypting.emit('connection', socket)
         return

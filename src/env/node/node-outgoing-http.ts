@@ -10,7 +10,7 @@ import { serverNameOf, tunnelAgent } from './proxy-tunnel.ts'
 
 /** The connection limit per address. Further requests wait for a free connection. */
 const CONNECTIONS_MAX = 32
-/** Idle connections are closed before servers close them a few seconds later, because a request sent at that moment would fail. */
+/** Close idle pooled connections before servers typically do, so that a request never races with the server's close. */
 const IDLE_MS = 10_000
 /** Options for pooling agents. Their idle connections do not keep the process alive. */
 const POOL_OPTIONS = { keepAlive: true, maxSockets: CONNECTIONS_MAX, timeout: IDLE_MS }
@@ -75,7 +75,7 @@ export class NodeOutgoingHttp implements OutgoingHttp {
           : tunnelAgent(proxy, this.#names, {})
       return { ...direct, agent }
     }
-    // A proxy forwards plain HTTP itself, given the whole URL.
+    // Plain HTTP needs no tunnel: send the request to the proxy, with the absolute URL as its path.
     return {
       tls: proxy.isTls ? { serverName: serverNameOf(proxy) } : undefined,
       host: proxy.host,

@@ -27,7 +27,7 @@ function encrypting(env: Env): Env {
   return { ...env, network }
 }
 
-// This test must run first, because it would count the handles that other tests leave behind.
+// This test must run first, because it counts open handles and other tests may leave some behind.
 test('a process can exit while its peer stalls in a handshake', async (t) => {
   const server = net.createServer()
   server.listen(0, host)
@@ -137,7 +137,7 @@ test('nodes can connect while idle connections fill the handshake limit', async 
     const socket = net.connect(address)
     t.after(() => socket.destroy())
     socket.on('error', () => {})
-    // Half of them stay silent, and half start a handshake.
+    // Half of the connections stay silent, and the other half start a handshake.
     if (i % 2 === 0) socket.write(Uint8Array.of(0x16, 3, 1, 2, 0, 1))
     return socket.resume()
   })

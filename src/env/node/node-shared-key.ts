@@ -15,11 +15,11 @@ import { NodeConnection } from './node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
-/** OpenSSL assumes that a pre-shared key is for SHA-256, and then accepts no other cipher suite. */
+/** TLS 1.3 with one SHA-256 cipher suite, because OpenSSL accepts only SHA-256 suites for a pre-shared key. */
 const PROTOCOL = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
 /** The PSK identity, which is sent in plaintext. */
 const KEY_NAME = 'chronik'
-/** The timeout for the first byte, and again for the handshake. */
+/** The timeout for receiving the first byte. The handshake then gets the same time again. */
 const HANDSHAKE_MS_MAX = 5_000
 const HANDSHAKES_MAX = 200
 /** The TLS alerts that mean a key mismatch. Which one is sent depends on the peer's OpenSSL version. */
@@ -61,14 +61,14 @@ export function listenWithKey(
     const isOther = code === 'ERR_SSL_BINDER_DOES_NOT_VERIFY'
     onRefused?.(plainHost(socket.remoteAddress), new NetError(isOther ? OTHER_KEY : code, reason))
   })
-  // Node leaves the socket open after a handshake timeout.
+  // Destroy the socket explicitly, because Node leaves it open after a handshake timeout.
   encrypting.on('tlsClientError', (_, socket) => void socket.destroy())
   return listening(server, address)
 }
 
 /** Peeks at the socket's first chunk and leaves it in the stream. */
 function peekFirstChunk(socket: net.Socket, withinMs: number, then: (beginning: Uint8Array) => void): void {
-  // After an error the socket closes itself, and its owner is notified of the close.
+  // Ignore errors here. The socket closes itself after an error, and the `close` event is handled elsewhere.
   socket.on('error', () => {})
   const giveUp = (): void => void socket.destroy()
   socket.setTimeout(withinMs, giveUp)
@@ -101,7 +101,7 @@ export function connectWithKey(
     address,
     timeoutMs,
     handshakeMs: HANDSHAKE_MS_MAX,
-    // A running node's listeners keep it alive. A stopping node must not wait for a peer that hangs.
+    // Do not let the connection attempt keep the process alive, so that an unresponsive peer cannot delay shutdown.
     keepsProcess: false,
     event: 'secureConnect',
     make: (standing) => new NodeConnection(standing, { hasSharedKey: true }),

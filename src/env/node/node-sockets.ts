@@ -19,7 +19,7 @@ export function listening(server: Server, address: NetAddress): Promise<NetListe
   })
 }
 
-/** Does not wait for Node's close callback, which waits for open connections too. The listening descriptor is closed immediately. */
+/** Stops listening. Does not wait for Node's close callback, because that fires only after all open connections have ended. */
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     if (server.listening) server.close()
@@ -36,7 +36,7 @@ export interface Connecting<S extends Socket> {
   readonly keepsProcess?: boolean
   /** The socket event that marks the connection as established. */
   readonly event: 'connect' | 'secureConnect'
-  /** Called synchronously in that event, so that no socket event is missed. */
+  /** Wraps the socket. Called synchronously when `event` fires, so that no later socket event is missed. */
   readonly make: (socket: S) => Connection
 }
 
@@ -80,7 +80,7 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 
 export function toNetError(error: Error, doing: string): NetError {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : 'OTHER'
-  // If a name has several addresses, each attempt has its own error.
+  // If a host name has several addresses, Node throws an `AggregateError` with one error per address.
   const each = error instanceof AggregateError ? error.errors.map(messageOf).join(', ') : ''
   return new NetError(code, `${doing}: ${error.message || each || code}`)
 }

@@ -55,17 +55,17 @@ export function encryptingServer(
   )
   server.on('secureConnection', boundHandshakes(server, HANDSHAKES_MAX))
   server.on('tlsClientError', (error: Error & { code?: string; reason?: string }, socket) => {
-    // Node closes the connection itself if the client certificate is untrusted, which looks like a reset by the client.
+    // Node reports an untrusted client certificate as ECONNRESET, so use `authorizationError` to tell it from a real reset.
     const distrust: unknown = socket.authorizationError ?? undefined
     if (error.code === 'ECONNRESET' && distrust === undefined) return
     // Prefer `reason`, because OpenSSL's message starts with a source code location.
     const reason = distrust === undefined ? (error.reason ?? error.message) : String(distrust)
     onRefused?.(clientHostOf(socket), reason)
   })
-  // Node leaves the socket open after a handshake timeout.
+  // Destroy the socket explicitly, because Node leaves it open after a handshake timeout.
   server.on('tlsClientError', (_, socket) => void socket.destroy())
   server.on('secureConnection', (socket) => {
-    // If a client certificate is optional, Node does not reject an untrusted one.
+    // Reject an untrusted client certificate here, because Node does not do so when certificates are optional.
     if (peerCertificateOf(socket) !== undefined && !socket.authorized) {
       onRefused?.(clientHostOf(socket), String(socket.authorizationError))
       socket.destroy()

@@ -6,7 +6,7 @@ import type { Trial } from './testing/trial-worker.ts'
 
 const [TIMEOUT_MS, IDLE_MS] = [1, 2]
 
-/** Real threads, and timers that the test fires. */
+/** Creates a queue with real worker threads and fake timers that the test fires by hand. */
 function setUp() {
   const timers = new Map<number, PromiseWithResolvers<() => void>>()
   const slot = (delayMs: number) => timers.get(delayMs) ?? timers.set(delayMs, Promise.withResolvers()).get(delayMs)!

@@ -1,12 +1,12 @@
-// Node's worker threads as the workers port.
+// Implements the `Workers` interface with Node's worker threads.
 
 import type { Worker } from 'node:worker_threads'
 import { assert } from '../../base/assert.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, Workers, WorkerThread } from '../workers.ts'
 
 /**
- * The thread's entry code. It is a string rather than a file, so that it is the same in the sources and in the bundle. A rejection
- * ends the thread with its error.
+ * The worker thread's entry code. It is an inline string so that it works unchanged in the source tree and in the bundle. If the
+ * handler rejects, the thread exits with that error.
  */
 const BOOTSTRAP = `
 const { parentPort, workerData } = require('node:worker_threads')
@@ -18,8 +18,8 @@ parentPort.on('message', (request) => {
 })`
 
 /**
- * A thread that reaches V8's heap limit can abort the whole process, so that limit cannot be the one that clients run into. The main
- * thread watches the heap instead, and V8's limit lies far above.
+ * How often the main thread checks a worker's heap size. Chronik enforces the heap limit itself and sets V8's limit much higher,
+ * because reaching V8's limit can abort the whole process.
  */
 const HEAP_CHECK_MS = 20
 const V8_MARGIN_MEGABYTES = 2048
@@ -33,7 +33,7 @@ export class NodeWorkers implements Workers {
     const worker = new threads.Worker(BOOTSTRAP, {
       eval: true,
       workerData: program.workerModuleUrl,
-      // The flags of an embedding program (--input-type, --import) are not meant for this thread.
+      // Do not inherit Node flags such as --input-type or --import from a program that embeds Chronik.
       execArgv: [],
       resourceLimits: {
         maxOldGenerationSizeMb: limits.heapMegabytesMax + V8_MARGIN_MEGABYTES,
@@ -84,7 +84,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
       this.#take()?.resolve({ kind: 'out-of-memory' })
       await this.stop()
     } catch (error) {
-      // The thread is still starting, or it has exited and its own event reports why.
+      // ERR_WORKER_NOT_RUNNING is harmless: the thread is still starting, or has exited and the `exit` handler reports that.
       const isAbsent = (error as NodeJS.ErrnoException).code === 'ERR_WORKER_NOT_RUNNING'
       if (!isAbsent) this.#take()?.reject(error)
     }

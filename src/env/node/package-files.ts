@@ -12,7 +12,7 @@ export async function packageFiles(folder: string): Promise<ReadonlyMap<string, 
   return new Map(await Promise.all(names.map(async (name) => [name, await readFile(join(directory, name))] as const)))
 }
 
-/** Searches upwards for package.json, because this file's depth differs between the sources and the build. */
+/** The package's root directory. It is found by searching upwards, because this file's depth differs in the build. */
 export function packageRoot(): string {
   let directory = import.meta.dirname
   while (!existsSync(join(directory, 'package.json'))) directory = dirname(directory)

@@ -1,4 +1,4 @@
-// Small files that only their owner may read, in which a program records how it can be contacted.
+// Reads and writes small owner-only files, such as those that hold a running program's contact details.
 
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'

@@ -23,7 +23,7 @@ export function tunnelAgent(proxy: HttpProxy, names: HostNames, options: AgentOp
         socket = startTls(options)!
       } catch (error) {
         socket?.destroy()
-        // Node's types demand a stream even with an error.
+        // The cast is needed because Node's types require a stream argument even when an error is passed.
         return done?.(error as Error, undefined as never)
       }
       done?.(null, socket)
@@ -70,7 +70,7 @@ function openTunnel(proxy: HttpProxy, to: NetAddress, names: HostNames): Promise
   })
 }
 
-/** Node would verify the proxy's certificate against the Host header, which names the server behind it. */
+/** The TLS server name for the proxy. Without it, Node would check the proxy's certificate against the target's Host header. */
 export function serverNameOf({ host }: HttpProxy): string {
   return process.getBuiltinModule('node:net').isIP(host) === 0 ? host : ''
 }

@@ -1,15 +1,15 @@
-// Makes a socket read into buffers that its reader supplies. By default Node allocates a new buffer for every 64 KiB (16 KiB with
-// TLS), so a large frame has to be copied together.
+// Makes a socket read directly into buffers that the caller supplies. By default Node allocates a new buffer for every 64 KiB (16 KiB
+// with TLS), so assembling a large frame requires a copy.
 //
-// Node supports this (`onread`), but only for outgoing connections. So this module sets that option's internal fields on an
-// established socket, on tested Node versions only. Data still flows through the socket's stream, so ordering, pausing and closing
-// work as usual.
+// Node's `onread` option does this, but only for outgoing connections. This module therefore sets the internal fields behind that
+// option on an established socket, on tested Node versions only. Data still flows through the socket's stream, so ordering, pausing
+// and closing work as usual.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { nodeSupports } from './runtime.ts'
 
-/** With a smaller buffer, the extra system call costs more than the copy that it saves. */
+/** The smallest buffer worth reading into. Below this, the extra system call costs more than the copy that it saves. */
 export const ROOM_BYTES_MIN = 32 << 10
 const SPARE_BYTES = 64 << 10
 
@@ -30,7 +30,7 @@ export function readInPlace(socket: Socket, room: () => Uint8Array | undefined):
   Object.assign(socket, {
     [inside.onRead]: onRead,
     [inside.nextTarget]: () => (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare,
-    // With `onread` set, the socket's own methods would start and stop reading regardless of how much its stream has buffered.
+    // Use the plain stream methods, because in `onread` mode the socket's versions ignore how much data is buffered.
     pause: stream.pause.bind(socket),
     resume: stream.resume.bind(socket),
     read: stream.read.bind(socket),
@@ -40,8 +40,8 @@ export function readInPlace(socket: Socket, room: () => Uint8Array | undefined):
     inside.readInto(spare)
   }
   readIntoSpare()
-  // After an uncaught exception, Node skips fetching the next buffer and would overwrite delivered bytes. A program that embeds a
-  // node may survive the exception.
+  // After an uncaught exception, Node reuses the previous buffer and would overwrite delivered bytes. An embedding program may
+  // survive the exception, so switch to the spare buffer for good.
   onceUncaught(socket, () => {
     isSure = false
     readIntoSpare()

@@ -59,7 +59,10 @@ export class RepeatableInput {
     }
   }
 
-  /** Node can't query a descriptor's position, so the start is derived from the file size once the end is reached and stable. */
+  /**
+   * Reads the file for the first time and records the byte range. Node cannot query a descriptor's position, so the start is computed
+   * as the final file size minus the number of bytes read.
+   */
   async *#readFirst(): AsyncGenerator<Uint8Array> {
     let length = 0
     for (let endSeen = -1; ;) {

@@ -1,4 +1,4 @@
-// Limits of cgroups, as containers and systemd set them.
+// Tests reading cgroup limits, as set by containers and systemd.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

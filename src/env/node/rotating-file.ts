@@ -1,4 +1,4 @@
-// A log file of bounded size. When it is full, it replaces `<path>.1` and a new file is started.
+// A size-limited log file. When full, the file is renamed to `<path>.1`, replacing the previous one, and a new file is started.
 
 import { closeSync, fstatSync, openSync, renameSync, writeSync } from 'node:fs'
 import { toDiskError } from './disk-error.ts'

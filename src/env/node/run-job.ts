@@ -8,7 +8,7 @@ import type { ChildExit } from './child-process.ts'
 export interface JobSpec {
   readonly program: string
   readonly args: readonly string[]
-  /** In addition to this process's own variables. */
+  /** Environment variables to add to those of this process. */
   readonly environment: Readonly<Record<string, string>>
   readonly input: Uint8Array
 }
@@ -22,7 +22,7 @@ export interface RunningJob {
 export async function programProblem(program: string): Promise<string | undefined> {
   if (program.includes('/')) return fileProblem(program)
   const path = process.env['PATH']
-  // Without PATH, the operating system has its own list of directories.
+  // Without PATH, the OS searches default directories that are unknown here, so assume that the program exists.
   if (path === undefined) return undefined
   for (const directory of path.split(delimiter)) {
     if ((await fileProblem(join(directory, program))) === undefined) return undefined
@@ -47,7 +47,7 @@ export function startJob({ program, args, environment, input }: JobSpec): Runnin
     child.on('error', (error) => resolve({ code: null, signal: null, error: error.message }))
     child.on('exit', (code, signal) => resolve({ code, signal }))
   })
-  // The program need not read its input; only its exit code counts.
+  // Ignore write errors, because the program may exit without reading its input. Only its exit code matters.
   child.stdin?.on('error', () => undefined)
   child.stdin?.end(input)
   return { exit, kill: () => void child.kill('SIGKILL') }

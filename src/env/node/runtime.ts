@@ -3,7 +3,7 @@
 // The compile cache saves a third of the CPU time at startup. Anyone who can write to it controls the code that runs, and Node's
 // default directory is shared by all users of the machine. So Chronik uses a private directory, or no cache if it cannot get one.
 
-// Import the whole module, because an older Node lacks the named exports and must still reach the version check.
+// Use the default import, because named imports that an older Node lacks would fail before the version check runs.
 import module from 'node:module'
 import { existsSync, lstatSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +20,7 @@ export function olderNode(): string | undefined {
 /** Optimizations that rely on internals of Node or V8, and the major versions of Node on which they work. */
 const OPTIMIZATIONS = {
   'in-place socket reads': [24, 26],
-  // On Node 26 the same flags do not make full collections rarer.
+  // Node 26 is excluded, because the GC flags do not reduce full collections there.
   'garbage collector tuning': [24],
 }
 
@@ -45,8 +45,8 @@ export function refuseOlderNode(): void {
 }
 
 /**
- * The candidate directories for the compile cache, best first. The cache matters most after a power cut, so directories that survive
- * a reboot come before /tmp. systemd sets CACHE_DIRECTORY.
+ * Candidate directories for the compile cache, best first. systemd sets CACHE_DIRECTORY. Directories that survive a reboot come
+ * before /tmp, because a fast start matters most after a power failure.
  */
 export function compileCacheRoots(environment: NodeJS.ProcessEnv): string[] {
   const roots = [environment['CACHE_DIRECTORY']?.split(':')[0], environment['TMPDIR'], '/var/tmp', tmpdir()]
@@ -78,7 +78,7 @@ export function useCompileCache(): void {
   if (directory !== undefined) module.enableCompileCache(directory)
 }
 
-/** Writes the cache now. Node writes it only at exit, so a killed node would leave none for its next start. */
+/** Writes the compile cache to disk now. By default Node.js writes it at exit, which never happens if the process is killed. */
 export function flushCompileCache(): void {
   module.flushCompileCache()
 }

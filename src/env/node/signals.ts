@@ -5,15 +5,12 @@ import { isatty } from 'node:tty'
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 
-/**
- * Signals closer together than this count as one. Ctrl-C reaches the whole foreground process group and npm also forwards it, so one
- * keystroke may arrive twice. A person takes longer to press it again.
- */
+/** Signals that arrive within this interval count as one. A single Ctrl-C can arrive twice: from the terminal, and forwarded by npm. */
 export const REPEAT_MS = 300
 
 /**
- * Whether SIGHUP should stop this process, which it should not if the output is redirected, as with `nohup`. An inherited SIG_IGN
- * can't be detected, because Node resets all signals to their defaults at startup.
+ * True if stdout or stderr is a terminal. SIGHUP stops the process only then, so that `nohup` works. Node resets signal handlers at
+ * startup, so `nohup` cannot be detected directly.
  */
 function isAttachedToTerminal(): boolean {
   return isatty(1) || isatty(2)
@@ -25,8 +22,8 @@ export function outliveTerminal(): void {
 }
 
 /**
- * Makes PID 1 of a container exit on signals like any other process, unless a command also handles them. The kernel drops signals to
- * PID 1 that have no handler.
+ * Installs exit handlers for stop signals if this is PID 1, as in a container, because the kernel drops signals that PID 1 does not
+ * handle. The handlers do nothing if a command has its own listener.
  */
 export function endAsOthers(isFirstProcess = process.pid === 1): void {
   if (!isFirstProcess) return

@@ -77,7 +77,7 @@ test('a relay shell that was killed is restarted', async () => {
     supervisor?.tell('more')
     return heard().includes('more')
   })
-  // No notifier may still be writing to the folder when it is removed.
+  // Wait for pending notifications, so that nothing writes to the folder while it is being removed.
   supervisor?.tell('end')
   await eventually(() => heard().endsWith('end\n'))
 })

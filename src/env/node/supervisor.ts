@@ -1,7 +1,7 @@
-// Sends status notifications to the supervisor that started this process: systemd, or another that implements sd_notify(3).
+// Sends sd_notify(3) status messages to the supervisor that started this process, usually systemd.
 //
-// The supervisor listens on a Unix datagram socket, which Node can't write to, but `systemd-notify` can and ships with systemd. A
-// long-lived shell runs it for each message, so this process forks only once, while it is still small.
+// Node cannot write to the supervisor's Unix datagram socket, so the `systemd-notify` tool sends the messages. One long-lived shell
+// runs the tool for each message, so this process forks only once, while its memory footprint is still small.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { Socket } from 'node:net'
@@ -19,8 +19,8 @@ export interface Supervisor {
 const VARIABLES = ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID'] as const
 
 /**
- * The relay script. It reads one message per line, with tab-separated assignments, until its input ends. It and its children ignore
- * stop signals, because those go to the whole service and the relay is needed until the node has exited.
+ * A shell script that runs `systemd-notify` for each input line of tab-separated assignments. It ignores stop signals, because
+ * systemd sends them to the whole service and the node still needs to notify during shutdown.
  */
 const RELAY = `trap '' HUP INT TERM
 set -f
@@ -29,7 +29,7 @@ while IFS= read -r line; do
   systemd-notify $line </dev/null
 done`
 
-/** Returns the supervisor, or undefined if there is none. Removes its variables from `environment`, which is this process's own. */
+/** Returns the supervisor, or undefined if there is none. Deletes the supervisor's variables from `environment`. */
 export function takeSupervisor(environment: Record<string, string | undefined>, log: Logger): Supervisor | undefined {
   const [socket, watchdog, watched] = VARIABLES.map((name) => environment[name])
   for (const name of VARIABLES) delete environment[name]
@@ -57,7 +57,7 @@ class Relay {
     this.#shell.stdin?.write(`${line}\n`)
   }
 
-  /** Starts the relay shell, again if the previous one was killed. None of its handles keeps this process alive. */
+  /** Starts the relay shell. The shell and its pipes are unref'd, so they do not keep this process alive. */
   #start(): ChildProcess {
     const shell = spawn('/bin/sh', ['-c', RELAY], { stdio: ['pipe', 'ignore', 'pipe'], env: { ...this.#environment } })
     const gone = (): void => {

@@ -1,5 +1,5 @@
-// Divides libuv's thread pool between the disk and DNS lookups. The pool's queue is FIFO, so the journal finds a free thread only if
-// all other users stay within their share.
+// Divides libuv's thread pool between disk I/O and DNS lookups. The pool's queue is FIFO, so all other work is capped to keep threads
+// free for journal writes.
 
 import { QUEUE_WIDTH, type QueueShares, WIDE_QUEUE_WIDTH } from '../disk-queues.ts'
 
@@ -8,7 +8,7 @@ const POOL_SIZE = 'UV_THREADPOOL_SIZE'
 const THREADS = 20
 /** libuv's default pool size, which applies to a program that embeds a node unless it sets its own. */
 const THREADS_OF_LIBUV = 4
-/** The disk gets more than its minimum share only if this many threads remain for DNS lookups. */
+/** The number of threads to set aside for DNS lookups before disk I/O gets more than its minimum. */
 const LOOK_UPS_WANTED = 8
 
 /** Sets the pool size unless it is already set. Must be called before the pool's first use, which fixes its size. */

@@ -41,9 +41,8 @@ const caOf = (authorities: Uint8Array | undefined): SecureContextOptions =>
 const TRUSTED_FOR_TLS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex')
 
 /**
- * Every certificate of a truststore is a trust anchor, as in Java: an intermediate CA is trusted without its root, and without the
- * root's other CAs. OpenSSL ends a chain only at a self-signed certificate or at one that is marked as trusted. (Node's
- * `allowPartialTrustChain` does not reach the context of a server.)
+ * Marks a certificate as trusted for OpenSSL, which otherwise accepts only self-signed roots as trust anchors. As in Java, an
+ * intermediate CA in a truststore is then trusted without its root. (Node's `allowPartialTrustChain` has no effect on servers.)
  */
 function trustAnchor(certificate: Uint8Array): string {
   const base64 = Buffer.concat([certificate, TRUSTED_FOR_TLS]).toString('base64')

@@ -19,7 +19,7 @@ export class Prng implements Random {
     for (let i = 0; i < 12; i++) this.next()
   }
 
-  /** An independent generator that depends on this one's label only, not on what was drawn from it. */
+  /** Derives an independent generator from this generator's label and `label`. Earlier draws do not affect the result. */
   split(label: string): Prng {
     return new Prng(`${this.#label}/${label}`)
   }

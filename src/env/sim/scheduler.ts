@@ -1,12 +1,12 @@
-// Virtual time. One simulated event per macrotask, so that every microtask that an event caused has run before the next
-// event begins, and the order of events depends on the seed alone.
+// The simulator's virtual-time scheduler. It runs one simulated event per macrotask, so an event's microtasks finish before the next
+// event starts and the order of events depends only on the seed.
 
 /* oxlint-disable no-restricted-globals -- the simulated world itself stands on setImmediate and on the process's events */
 
 import { assert } from '../../base/assert.ts'
 import { EventQueue, type SimEvent } from './event-queue.ts'
 
-/** The error that `host.fatal` throws to unwind a dead simulated process, whose code cannot simply be left waiting there. */
+/** Thrown by the simulated `host.fatal` to unwind the caller's stack, because `fatal` must never return. */
 export class SimulatedExit extends Error {
   override readonly name = 'SimulatedExit'
 }
@@ -33,13 +33,13 @@ export class Scheduler {
   #sequence = 0
   #events = 0
   #running = false
-  /** The number of real computations in progress. */
+  /** The number of unsettled `standStillFor` calls. No event runs while this is above 0. */
   #computing = 0
   #failure: { readonly error: unknown } | undefined
   #hashLow = 0x811c9dc5
   #hashHigh = 0x9e3779b9
   readonly #queue = new EventQueue()
-  // Captured once: nothing that runs in the simulation may replace it.
+  // Keep a reference to the real `setImmediate`, in case simulated code replaces the global.
   readonly #setImmediate = setImmediate
 
   get nowMs(): number {
@@ -139,8 +139,8 @@ export class Scheduler {
         }
         if (ahead < IMMEDIATES_AHEAD / 2) refill()
       }
-      // Node runs all microtasks between two immediates, so scheduling several ahead keeps events isolated and saves an event loop
-      // iteration for each.
+      // Queue several immediates at once to save event loop iterations. Events stay isolated, because Node drains the microtask queue
+      // between immediates.
       const refill = (): void => {
         while (ahead < IMMEDIATES_AHEAD) {
           ahead += 1

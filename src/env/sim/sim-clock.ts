@@ -49,7 +49,7 @@ export class SimTimers implements Timers {
     if (!this.#process.alive) return { cancel: () => {} }
     let cancelled = false
     const run = (): void => {
-      // A paused process may cancel the timer just as it resumes.
+      // Check `cancelled` late, because a callback deferred during a pause can still be cancelled after the process resumes.
       this.#process.enter(() => {
         if (!cancelled) callback()
       })

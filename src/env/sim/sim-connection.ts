@@ -1,6 +1,5 @@
-// One end of a simulated TCP connection. Bytes travel in order from the sender's queue to the receiver, in segments of random size. A
-// receiver that doesn't read closes the window, which stalls the sender. Segments wait while their link is blocked and continue when
-// it heals.
+// One end of a simulated TCP connection. Bytes are delivered in order, in segments of random size. If the receiver stops reading, its
+// window fills and the sender stalls. Segments are held back while the link is blocked.
 
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
@@ -14,7 +13,7 @@ const WINDOW_BYTES = 256 << 10
 const SEGMENT_BYTES_MAX = 64 << 10
 /** How long a closed connection waits for the peer to close its side. */
 const LINGER_MS = 1_000
-/** After a blocked link has healed, the sender's next retransmission comes within this time. */
+/** The maximum delay before delivery resumes on an unblocked link, which models TCP's retransmission timer. */
 const RETRANSMISSION_MS_MAX = 200
 
 type Segment =
@@ -103,7 +102,7 @@ export class SimConnection implements Connection {
       this.#writtenBytes += chunk.byteLength
     }
     if (onTaken !== undefined) this.#awaiting.push({ bytes: this.#writtenBytes, onTaken })
-    // Like write(2), usually take the bytes immediately. The occasional delay exposes senders that modify them too early.
+    // Usually send immediately, as write(2) does. The occasional delay exposes callers that reuse their buffers too early.
     const atOnce = !this.#pumping && !this.#wantsDrain && this.#network.chance.chance(0.75)
     if (atOnce) this.#pump()
     else this.#pumpSoon()
@@ -133,7 +132,7 @@ export class SimConnection implements Connection {
     if (!this.process.alive || this.#closed) return
     this.#discardsInput = true
     this.#dropQueue()
-    // A kernel sends a FIN, or a reset if bytes were left unread. Either can happen at any time, so pick randomly.
+    // A real kernel sends a FIN, or a reset if there is unread data. Peers must handle both, so choose at random.
     this.#send(this.#network.chance.chance(0.5) ? { kind: 'end' } : { kind: 'reset' })
     this.#later(() => this.#finish())
   }
@@ -144,7 +143,7 @@ export class SimConnection implements Connection {
       if (end === undefined) continue
       end.#dropQueue()
       end.#link = []
-      // Discard writes until the processes see the failure, because they would otherwise arrive after a gap.
+      // Discard further writes, which would otherwise be delivered after the bytes that were just dropped.
       end.#endSent = true
       end.#later(() => end.#finish(new NetError(code, message)))
     }
@@ -222,7 +221,7 @@ export class SimConnection implements Connection {
       const chunk = this.#queue[taken]
       assert(chunk !== undefined, 'the queue holds fewer bytes than counted')
       const left = segment.byteLength - filled
-      // Most chunks are copied whole, because a subarray for each would cost more than the copy.
+      // Copy the chunk directly if it fits, because creating a subarray costs more than the copy itself.
       if (chunk.byteLength <= left) {
         segment.set(chunk, filled)
         filled += chunk.byteLength
@@ -255,7 +254,7 @@ export class SimConnection implements Connection {
     return this.#network.delayMs(this.hostName, this.peerHostName, bytes)
   }
 
-  /** Delivers the link's segments to the peer one by one. This is the kernel's work, so it outlives the process. */
+  /** Delivers in-flight segments to the peer one by one. This models the kernel, so it continues after the process dies. */
   #carry(delayMs: number): void {
     this.#network.scheduler.after(delayMs, EVENT.network, () => {
       this.#linkBusy = false
@@ -334,7 +333,7 @@ export class SimConnection implements Connection {
     return room.subarray(0, bytes.length)
   }
 
-  /** Reports the peer's close immediately. Queued bytes are still sent, and then this side closes too. */
+  /** Handles the peer's FIN: calls `onClose` immediately, sends any queued bytes, and then closes this side. */
   #peerEnded(): void {
     this.#discardsInput = true
     this.#ending = true

@@ -1,5 +1,4 @@
-// The disk port of one simulated process. It adds latency and faults to its host's file system, and the process can die between any
-// two steps.
+// The `Disk` of one simulated process. It adds latency and faults to the host's file system, and allows a crash at any step.
 
 import {
   DiskError,
@@ -26,7 +25,7 @@ const OPERATION_MS = 0.04
 const SYNC_MS = 0.25
 const BYTES_PER_MS = 1_000_000
 
-/** The host state that the disk ports of its successive processes share. */
+/** The host's disk state, which survives process restarts. */
 export interface SimDiskHost {
   readonly name: string
   readonly files: SimFileSystem
@@ -56,7 +55,7 @@ export class SimDisk implements Disk {
   readonly #scheduler: Scheduler
   readonly #chance: Prng
   readonly #queues = new DiskQueues({ readsApart: true, othersMax: WIDE_QUEUE_WIDTH })
-  /** One callback per operation in progress, which decides its fate when the process dies. */
+  /** One callback per pending operation, called when the process dies to apply the operation fully, partly or not at all. */
   readonly #dying = new Set<() => void>()
 
   constructor(host: SimDiskHost, process: SimProcess, scheduler: Scheduler, chance: Prng) {
@@ -232,7 +231,7 @@ export class SimDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    // Only changes made before the call must become durable, so take the mark now.
+    // Resolve the directory and note the latest change now, because a sync covers only changes made before the call.
     let found: { readonly directory: SimDirectory } | { readonly error: unknown }
     try {
       found = { directory: this.files.directory(path, 'syncDirectory') }

@@ -1,5 +1,5 @@
-// The namespace of a simulated disk: the directory tree as processes see it, the durable tree, and the unsynced changes between them.
-// File contents are in `sim-inode.ts`. It outlives processes and has no notion of time or faults.
+// The directory structure of a simulated disk: the tree that processes see, the durable tree, and the unsynced changes between the
+// two. It survives process restarts and knows nothing of time or faults. File contents are in `sim-inode.ts`.
 
 import { assert } from '../../base/assert.ts'
 import { DiskError, type DirectoryEntry, type EntryKind } from '../disk.ts'
@@ -171,7 +171,7 @@ export class SimFileSystem {
     this.#change(node, [{ ...this.#place(path, 'removeDirectory'), node: undefined }])
   }
 
-  /** Returns a mark that covers all changes so far, for `syncDirectory`. */
+  /** The id of the latest change. Pass it to `syncDirectory` to sync everything up to now. */
   mark(): number {
     return this.#nextId - 1
   }
@@ -199,7 +199,7 @@ export class SimFileSystem {
     let stopped = false
     for (const change of this.#changes) {
       const keep = share === 1 || (share > 0 && chance.chance(share))
-      // A change never survives without the earlier changes to the same node, because a file has one name at a time.
+      // Once a change to a file or directory is lost, drop its later changes too, so that it cannot end up with two names.
       if (stopped || lost.has(change.node) || !keep) {
         lost.add(change.node)
         stopped = inOrder

@@ -61,7 +61,7 @@ export class SimHost {
     return this.#process !== undefined
   }
 
-  /** Installs a handler for outgoing HTTP requests to this port. It works whether or not a process runs on this host. */
+  /** Installs a fake HTTP server on this host's `port`. The server responds even while the host runs no process. */
   answerHttp(port: number, answer: AnswerOutgoing): void {
     this.#net.http.set(port, answer)
   }

@@ -13,7 +13,7 @@ interface PendingWrite {
   readonly id: number
   /** Sector-aligned. */
   readonly start: number
-  /** The full content of the touched sectors right after the write, because disks write whole sectors. It is replaced, never mutated. */
+  /** A copy of all sectors that the write touched, because disks write whole sectors. Replace this array; never mutate it. */
   image: Uint8Array
   /** The end position of the written bytes. The file is at least this long. */
   readonly end: number
@@ -71,7 +71,7 @@ export class SimInode {
     this.#push({ kind: 'truncate', id: this.#nextId++, bytes })
   }
 
-  /** Returns a mark that covers all changes so far, for `sync`. */
+  /** The id of the latest change. Pass it to `sync` to sync everything up to now. */
   mark(): number {
     return this.#nextId - 1
   }
@@ -85,14 +85,14 @@ export class SimInode {
   }
 
   /**
-   * Makes one write durable without the earlier ones. Earlier truncations are synced too, because file systems order size changes,
-   * and so is other data in the same sectors.
+   * Makes a single write durable, along with other data in the same sectors. Earlier writes stay unsynced, unless they precede an
+   * earlier truncation, which is synced first because file systems order size changes.
    */
   syncWrite(id: number): void {
     const cut = this.#pending.findLast((change) => change.kind === 'truncate' && change.id < id)
     if (cut !== undefined) this.sync(cut.id)
     const write = this.#pending.find((change) => change.id === id)
-    // Background writeback may have made it durable already.
+    // The write is no longer pending if background writeback has already made it durable.
     if (write?.kind !== 'write') return
     this.#applyWhole(write)
     for (const earlier of this.#pending) {
@@ -117,7 +117,7 @@ export class SimInode {
   cutPower(mode: CutMode, chance: Prng): void {
     const share = mode === 'lose' ? 0 : mode === 'keep' ? 1 : chance.float()
     const keep = (): boolean => share === 1 || (share > 0 && chance.chance(share))
-    // File systems order size changes. Once a truncation is lost, so are later truncations and later writes above it.
+    // File systems apply size changes in order, so losing a truncation also loses later truncations and later writes beyond it.
     let lostAbove = Number.POSITIVE_INFINITY
     for (const change of this.#take(this.mark())) {
       if (change.kind === 'write') {

@@ -95,8 +95,8 @@ export class SimNetwork {
   }
 
   /**
-   * Gives the host a new address, possibly one that another host had. Traffic to the old address is lost until another host gets it.
-   * DNS is updated after `lagMs`.
+   * Gives the host a new IP address, possibly one that another host used before, and updates DNS after `lagMs`. Traffic to the old
+   * address is dropped until another host takes that address.
    */
   renumber(name: string, lagMs: number): void {
     const host = this.#hosts.get(name)
@@ -189,7 +189,7 @@ export class SimNetwork {
     return this.chance.latencyMs(typical) + bytes / quality.bytesPerMs
   }
 
-  /** Allocates a zeroed buffer. Small ones share a slab, because a separate allocation would dominate a segment's cost. */
+  /** Allocates a zeroed buffer for a segment. Small buffers are cut from a shared slab, because allocating each one is slow. */
   room(bytes: number): Uint8Array {
     if (bytes > SLAB_BYTES / 8) return new Uint8Array(bytes)
     if (this.#slabUsed + bytes > SLAB_BYTES) {
@@ -209,7 +209,7 @@ export class SimNetwork {
     this.#connections.delete(connection)
   }
 
-  /** Called when a process dies. Its host's kernel closes its connections and frees its ports. */
+  /** Closes the connections and frees the ports of a process that has died, as its kernel would. */
   killProcess(host: NetHost, process: SimProcess): void {
     for (const [port, listening] of host.listeners) {
       if (listening.process === process) host.listeners.delete(port)
@@ -219,14 +219,14 @@ export class SimNetwork {
     }
   }
 
-  /** Called when a process resumes. It receives the bytes that its kernel accepted meanwhile. */
+  /** Delivers the bytes that arrived for a process while it was paused. Called when the process resumes. */
   processReleased(process: SimProcess): void {
     for (const connection of this.#connections) {
       if (connection.process === process) connection.ownerReleased()
     }
   }
 
-  /** The host disappears silently. Its peers get no response until it is back, and then a reset. */
+  /** Powers the host off. Its peers get no response until the host is back, and then their connections are reset. */
   cutPower(host: NetHost): void {
     host.powered = false
     host.listeners.clear()

@@ -1,9 +1,9 @@
-// The state of one simulated process: running, held (SIGSTOP, while its host's kernel keeps running) or dead.
+// The state of one simulated process: running, paused (`held`, as after SIGSTOP) or dead.
 
 export class SimProcess {
   readonly id: number
   #alive = true
-  /** The events that arrived while the process was held, in order. Undefined if it is not held. */
+  /** The events that arrived while the process was paused, in order. Undefined if the process is not paused. */
   #held: (() => void)[] | undefined
 
   constructor(id: number) {
@@ -18,7 +18,7 @@ export class SimProcess {
     return this.#held !== undefined
   }
 
-  /** Runs `run` in the process: now, or when it resumes if it is held, or never if it is dead. */
+  /** Calls `run` now if the process is running, defers the call if the process is paused, and drops it if the process is dead. */
   enter(run: () => void): void {
     if (!this.#alive) return
     if (this.#held === undefined) run()

@@ -7,7 +7,7 @@ import { type ConnectTls, type ListenTls, type TlsIdentity } from '../tls.ts'
 
 interface Through {
   readonly kind: 'through'
-  /** The server's certificate as the client sees it, and vice versa for `client`. */
+  /** The certificate that the server presented. `client` is the one that the client presented. */
   readonly server: Uint8Array | undefined
   readonly client: Uint8Array | undefined
   readonly hasSharedKey: boolean
@@ -71,7 +71,7 @@ export function identityProblem({ certificates }: TlsIdentity): NetError | undef
   return first === undefined ? new NetError('OTHER', 'there is no certificate') : undefined
 }
 
-/** Whether one of `authorities` is in the chain. The well-known public CAs sign nothing in the simulation. */
+/** True if the certificate chain contains one of `authorities`. Without `authorities`, nothing is trusted. */
 function isSigned({ certificates }: TlsIdentity, authorities?: Uint8Array): boolean {
   const known = certificatesIn(authorities ?? new Uint8Array())
   return certificatesIn(certificates).some((one) => known.some((authority) => Buffer.compare(one, authority) === 0))

@@ -1,4 +1,4 @@
-// The workers port without threads: the handler runs inline while simulated time stands still, so a seed decides the order of events.
+// Implements `Workers` without threads. The handler runs inline with simulated time stopped, so runs stay deterministic.
 
 import type { Host } from '../env.ts'
 import type { WorkerHandler, WorkerProgram, Workers, WorkerThread } from '../workers.ts'

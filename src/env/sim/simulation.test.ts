@@ -317,7 +317,7 @@ test("a dead process's memory is collected, however far ahead its timers are", a
   const alive = begin()
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
-  // A WeakRef keeps its target alive until the end of the current turn.
+  // Wait one event loop turn, because a WeakRef keeps its target alive until the current turn ends.
   await new Promise((resolve) => void setImmediate(resolve))
   collect()
   assert.deepEqual(

@@ -57,7 +57,7 @@ export class Simulation {
     this.#scheduler.traceText(text)
   }
 
-  /** Schedules an event of the test itself, which no process's death cancels. */
+  /** Schedules a callback for the test. It belongs to no simulated process, so killing a process does not cancel it. */
   after(delayMs: number, run: () => void): void {
     this.#scheduler.after(delayMs, EVENT.test, run)
   }

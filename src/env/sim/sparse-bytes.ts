@@ -53,7 +53,7 @@ export class SparseBytes {
     return copied
   }
 
-  /** Like `copy`, but the caller must not modify the result, so a blank range takes no memory. */
+  /** Like `copy`, but an all-zero range returns a shared buffer to save memory. The caller must not modify the result. */
   snapshot(start: number, end: number): Uint8Array {
     const isShared = end - start <= ZEROS.length && this.#isBlank(start, end)
     return isShared ? ZEROS.subarray(0, end - start) : this.copy(start, end)

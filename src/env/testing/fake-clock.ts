@@ -1,5 +1,5 @@
-// Test support: a clock and timers that move only when the test says so. It suits one component over fakes; tests of whole nodes
-// use the simulation.
+// Test support: a clock and timers that advance only when the test tells them to. Use it for unit tests; tests of whole nodes use the
+// simulation.
 
 import type { Clock, Host, Timer, Timers } from '../env.ts'
 
@@ -13,11 +13,11 @@ export interface FakeClockOptions {
   readonly nowMs?: number
   /** Where the monotonic clock starts. By default it differs from the wall clock, so that code that confuses them fails. */
   readonly monotonicMs?: number
-  /** How many promise continuations run after each timer. Fewer are faster, but a long chain may continue after the next timer. */
+  /** How many microtasks to flush after each timer. A low value is faster, but may let the next timer interrupt a promise chain. */
   readonly microtasks?: number
 }
 
-/** Longer than any chain of promises that a step of a test starts. */
+/** The default number of microtasks to flush, which exceeds the length of any promise chain in the tests. */
 const MICROTASKS = 200
 
 /** Implements `Clock` and `Timers`, and also serves as an env with `clock`, `timers` and `host`. */
@@ -45,7 +45,7 @@ export class FakeClock implements Clock, Timers {
 
   readonly clock: Clock = this
   readonly timers: Timers = this
-  /** Its `fatal` throws, so that the test sees the error. */
+  /** A fake `Host` whose `fatal` throws instead of exiting, so that the test sees the error. */
   readonly host: Host = {
     fatal(message: string, cause?: unknown): never {
       throw new Error(message, { cause })
@@ -67,7 +67,7 @@ export class FakeClock implements Clock, Timers {
     return this.advance(0)
   }
 
-  /** Lets `ms` pass. Each timer fires at its time, and the promises that it settles continue before the next one fires. */
+  /** Advances the clock by `ms`, firing due timers in order and flushing promises after each one. */
   async advance(ms: number): Promise<void> {
     const untilMs = this.#monotonicMs + ms
     await flushPromises(this.#microtasks)
@@ -103,7 +103,7 @@ export class FakeClock implements Clock, Timers {
   }
 }
 
-/** Lets chains of settled promises continue, without firing a timer. */
+/** Runs pending promise callbacks, without firing any timer. */
 export async function flushPromises(microtasks = MICROTASKS): Promise<void> {
   for (let i = 0; i < microtasks; i++) await Promise.resolve()
 }

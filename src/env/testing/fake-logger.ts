@@ -15,7 +15,7 @@ export class FakeLogger implements Logger {
   readonly #level: LogLevel
   readonly #onLine: ((line: LoggedLine) => void) | undefined
 
-  /** Lines below `level` are dropped. `onLine` sees each of the others. */
+  /** Lines below `level` are dropped. `onLine` is called for every line that is kept. */
   constructor(level: LogLevel = 'debug', onLine?: (line: LoggedLine) => void) {
     this.#level = level
     this.#onLine = onLine
@@ -41,7 +41,7 @@ export class FakeLogger implements Logger {
   readonly info = this.#writer('info')
   readonly warn = this.#writer('warn')
   readonly error = this.#writer('error')
-  /** A child's lines are kept with the others, without the child's fields. */
+  /** Returns this same logger, so the child's lines are recorded here and its extra fields are ignored. */
   readonly child = (): Logger => this
 
   #writer(level: LogLevel): Logger['info'] {

@@ -1,4 +1,4 @@
-// Deterministic bytes in which a shifted or repeated piece is noticed.
+// Generates deterministic test bytes, in a pattern that reveals shifted or repeated ranges.
 
 export function testBytes(bytes: number, salt = 0): Uint8Array {
   const made = new Uint8Array(bytes)

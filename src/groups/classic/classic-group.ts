@@ -32,7 +32,7 @@ export class ClassicGroup implements Group {
   readonly groupId: string
   readonly members: MemberRoster
   generation = 0
-  /** The last generation whose assignment write has started. Keeps a repeated SyncGroup from writing a second one. */
+  /** The last generation whose assignment write has started. Prevents a repeated SyncGroup from writing the assignment twice. */
   assignedGeneration = 0
   /** Null for a simple group, which only commits offsets. */
   protocolType: string | null = null
@@ -145,7 +145,7 @@ export class ClassicGroup implements Group {
   checkCommit(claim: CommitterIdentity): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: generation } = claim
     if (generation < 0 && this.isEmpty) return ErrorCode.NONE
-    // TxnOffsetCommit has no member id before version 3, and kafkajs never sends one.
+    // Accept transactional commits without a member id: TxnOffsetCommit has none before version 3, and kafkajs never sends one.
     if (generation < 0 && memberId === '' && groupInstanceId === null) {
       return claim.isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
     }

@@ -68,7 +68,7 @@ export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
     const group = known ?? this.create(groupId)
     if (group === undefined) return fail(ErrorCode.POLICY_VIOLATION)
     const response = this.#joins.join(group, request, context)
-    // Drop the group again if its first join was rejected.
+    // Delete the newly created group if this first join was rejected.
     this.released(group)
     return response
   }
@@ -105,7 +105,7 @@ export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
   /** Forgets a classic group that was created for a request and has neither members, records nor offsets. */
   releaseIfUnused(groupId: string): void {
     const group = this.#group(groupId)
-    // A group with a nonzero generation already has a record written or in flight.
+    // Keep a group with a nonzero generation, because its record is already written or being written.
     if (group === undefined || !group.isExpirable || group.generation !== 0) return
     if (this.#host.stored.all.has(groupId) || this.#host.offsets.hasGroup(groupId)) return
     this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)

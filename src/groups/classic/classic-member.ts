@@ -43,7 +43,10 @@ export class ClassicMember {
   isNew = false
   /** The session deadline, on the monotonic clock. */
   expiresAtMs = Infinity
-  /** The session timer, due at `expiryAtMs` or earlier. A heartbeat only moves `expiresAtMs`; the timer re-arms when it fires. */
+  /**
+   * The session timer, which fires at `expiryAtMs`. A heartbeat only moves the deadline `expiresAtMs`; a timer that fires before the
+   * deadline is re-armed.
+   */
   expiry: Timer | undefined
   expiryAtMs = Infinity
 

@@ -168,7 +168,8 @@ export class JoinGroupHandler {
     const member = group.members.replaceStatic(ids.groupInstanceId, ids.oldId, successor)
     group.members.update(member, join, join.answer)
     this.#rebalancer.touch(group, member)
-    // Kafka keeps the assignment even if the topics have changed, and then nobody reads the partitions of a dropped or an added topic.
+    // Unlike Kafka, rebalance if the subscribed topics changed. Keeping the old assignment would leave the partitions of added or
+    // dropped topics unread.
     const keepsAssignment =
       group.state === 'Stable' &&
       group.protocolName === group.members.selectProtocol() &&
@@ -182,7 +183,8 @@ export class JoinGroupHandler {
           return
         }
         group.members.completeJoin(member, { ...failedJoin(''), errorCode: error })
-        // Roll back only in a stable group: members that joined during the write may support only this member's new protocols.
+        // The write failed, so restore the old member, but only if the group is still stable. Members that joined during the write
+        // may not support the old member's protocols.
         if (!group.is('Stable')) return
         group.members.update(member, old, undefined)
         const restored = group.members.replaceStatic(ids.groupInstanceId, ids.newId, old)
@@ -195,7 +197,10 @@ export class JoinGroupHandler {
     }
   }
 
-  /** The response when no rebalance is needed. It must not make the member act as a leader that has to compute an assignment. */
+  /**
+   * Builds the JoinGroup response for a static member that rejoins without a rebalance. The response must not make the member compute
+   * an assignment, even if it is the leader.
+   */
   #responseWithoutRebalance(
     group: ClassicGroup,
     { context }: Join,

@@ -212,7 +212,7 @@ export class MemberRoster {
 
   #setAwaitingJoin(member: ClassicMember, answer: ClassicMember['awaitingJoin']): void {
     if (member.awaitingJoin !== undefined) {
-      // The new JoinGroup supersedes the pending one. The client no longer awaits that response, but it must still be sent.
+      // A new JoinGroup replaces the member's pending one. Fail the old request, because every request needs a response.
       this.completeJoin(member, { ...failedJoin(member.memberId), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
     }
     member.awaitingJoin = answer

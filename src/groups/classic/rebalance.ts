@@ -19,7 +19,7 @@ export interface ClassicGroupContext {
   persist(group: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode>
   /** A fresh id that begins with the prefix. */
   newMemberId(prefix: string): string
-  /** Called after a member or pending member id is removed, so that a group created only for it can be dropped. */
+  /** Called after a member or pending member id is removed, so that the group can be deleted if it is now unused. */
   released(group: ClassicGroup): void
 }
 
@@ -88,7 +88,8 @@ export class Rebalancer {
   #writeEmpty(group: ClassicGroup): void {
     void this.#context.persist(group, group.toMetadata()).then((error) => {
       if (error === ErrorCode.NONE || group.is('Dead')) return
-      // No request depends on this write. After a failover the previous generation is loaded, and its members expire.
+      // Only log the failure, because no request depends on this write. After a failover the previous generation is loaded, and its
+      // members expire.
       this.#context.log.warn('the state of a consumer group that became empty could not be persisted', {
         group: group.groupId,
         error,

@@ -89,8 +89,8 @@ export class ClassicMembers implements ClassicProtocol {
   }
 
   /**
-   * Converts the empty group to a classic group and joins it. The join need not wait for the tombstones, because its generation
-   * follows them in the log.
+   * Converts the empty consumer group to a classic group and joins that. There is no need to wait for the old group's tombstones to
+   * commit, because the new generation's record comes after them in the log.
    */
   async #joinEmpty(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     const { host, groupId } = this.#group
@@ -183,7 +183,7 @@ export class ClassicMembers implements ClassicProtocol {
       return new GroupError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
     }
     const { memberEpoch, state, assignedPartitions } = group.current(memberId)
-    // A member that must revoke partitions learns which from this response.
+    // Make an outdated member rejoin, unless it must revoke partitions: it needs this response to learn which ones to revoke.
     if (memberEpoch < group.assignmentEpoch && state !== UNREVOKED_PARTITIONS) {
       return { ...failedSync(), errorCode: this.#askToRejoin(batch, memberId, member) }
     }

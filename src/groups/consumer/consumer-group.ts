@@ -171,12 +171,12 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
       return ErrorCode.UNSUPPORTED_VERSION
     }
     const current = this.current(memberId)
-    // Classic members need the ownership check too: a removed one can rejoin under its id and get the current epoch before it learns
-    // which partitions it lost.
+    // The current epoch is enough, except for a classic member, whose partition ownership is checked below. A removed classic member
+    // can rejoin with its old id and get the current epoch before it learns which partitions it lost.
     if (epoch === current.memberEpoch && !isClassic) return ErrorCode.NONE
     const stale = staleEpochError(member)
     if (epoch > current.memberEpoch && !this.isUnwrittenEpoch(memberId, epoch)) return stale
-    // KIP-1251: a commit may race with a heartbeat. An older epoch will do if the member has owned the partition ever since.
+    // KIP-1251: a commit may race with a heartbeat, so accept an older epoch if the member has owned the partitions since that epoch.
     const owned = new Set(
       ownedPartitionsOf(current)
         .filter((one) => one.epoch <= epoch)

@@ -57,7 +57,7 @@ function descriptionOf(group: ConsumerGroup): ConsumerGroupDescription {
   }
 }
 
-/** A member owns a partition until it has reported it revoked. */
+/** Includes partitions pending revocation, because a member owns a partition until it reports the revocation. */
 function ownedPartitions(group: ConsumerGroup, memberId: string): Assignment {
   const { assignedPartitions, partitionsPendingRevocation } = group.current(memberId)
   if (partitionsPendingRevocation.length === 0) return assignedPartitions

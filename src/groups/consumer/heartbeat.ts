@@ -35,7 +35,10 @@ export type ConsumerHeartbeatContext = GroupRequestContext & PatternAccess
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
 /** A member without partitions counts as new for this long after it joins or changes its subscription. */
 const NEWCOMER_MS = 2_000
-/** Above this group size, regular heartbeats are frequent enough to compute a due target assignment without shorter intervals. */
+/**
+ * In groups up to this size, heartbeat intervals are shortened so that a pending target assignment is computed on time. Larger groups
+ * receive heartbeats often enough anyway.
+ */
 const SMALL_GROUP_MEMBERS = 20
 
 export async function consumerHeartbeat(
@@ -80,7 +83,8 @@ function decide(
     return admit(group, batch, join) ?? updateAndReconcileMember(group, batch, join, context)
   }
   const { group } = batch
-  // The member was fenced during a downgrade to classic. UNKNOWN_MEMBER_ID makes it rejoin, whereas GROUP_ID_NOT_FOUND is fatal.
+  // The group was downgraded to classic without this member. Return UNKNOWN_MEMBER_ID so that the client rejoins; it would treat
+  // GROUP_ID_NOT_FOUND as fatal.
   if (group?.type === 'classic' && memberEpoch > JOIN_EPOCH) return memberError()
   if (!(group instanceof ConsumerGroup)) {
     return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, 'There is no consumer group with this id.')
@@ -152,7 +156,7 @@ function leave(
     group.removeMembers(batch, [memberId])
   } else {
     const current = group.current(memberId)
-    // Reset the assignment epochs to 0, so that the replacement member counts as their owner whatever epoch it starts with.
+    // Reset each partition's assignment epoch to 0, so that the restarted static member can commit these partitions with any member epoch.
     const kept = flattenWithEpochs(current.assignedPartitions, 0).map((one) => ({ ...one, epoch: 0 }))
     batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
       ...current,
@@ -194,7 +198,8 @@ function updateAndReconcileMember(
       awaitsTarget ? Math.max(WAITING_INTERVAL_MS, targetInMs ?? Infinity) : Infinity,
     ),
   )
-  // Resend the assignment until it is confirmed: librdkafka times out after one heartbeat interval and does not request it again.
+  // Resend the assignment until the member reports owning it. librdkafka gives up on a response after one heartbeat interval, and
+  // would not request the lost assignment again.
   const isUnconfirmed =
     (isChanged || group.pacing.isUnconfirmed(memberId)) &&
     (owned === null || !isSameAssignment(owned, assignedPartitions))
@@ -210,7 +215,7 @@ function updateAndReconcileMember(
     }
     group.patterns.refresh(member.subscribedTopicRegex, context)
   })
-  // After an error or a timeout a client sends all fields again, and may have missed its assignment.
+  // A client sends a full request after an error or a timeout. It may have missed its assignment, so the response repeats the assignment.
   const isFull = request.rebalanceTimeoutMs !== -1 && owned !== null
   const assignment = isChanged || isUnconfirmed || isFull || knownEpoch !== before.memberEpoch
   return {
@@ -258,8 +263,8 @@ function intervalMsOf(group: ConsumerGroup, memberId: string, sinceChangeMs: num
 }
 
 /**
- * Estimates the time until `owner` releases a partition. That is soon after its next heartbeat; if it is already late, it will
- * probably take longer still.
+ * Estimates the time until `owner` releases a partition, normally right after its next heartbeat. If the owner is already late, the
+ * estimate is half of its delay so far.
  */
 function expectedReleaseMs(group: ConsumerGroup, owner: string): number | undefined {
   const dueInMs = group.pacing.dueInMs(owner)

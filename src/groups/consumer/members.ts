@@ -18,7 +18,7 @@ export function replaceStaticMember(
   const epochs = { memberEpoch: JOIN_EPOCH, previousMemberEpoch: JOIN_EPOCH }
   const current = { ...group.current(oldId), ...epochs }
   group.deleteMember(batch, oldId)
-  // The new id may be another member's, whose target must then be reassigned.
+  // If another member already has the new id, that member is overwritten, so bump the epoch to reassign its partitions.
   if (group.members.has(newId)) group.bumpEpoch(batch)
   batch.put(group.table, CONSUMER_RECORDS.member, newId, member)
   batch.put(group.table, CONSUMER_RECORDS.target, newId, { topicPartitions })
@@ -44,7 +44,7 @@ export function updateMember(
 
 export interface MemberReport {
   readonly memberId: string
-  /** The epoch in the member's request. It stays valid until the next change, in case the response is lost. */
+  /** The member epoch in the request. It is still accepted until the member's assignment changes again, in case the response is lost. */
   readonly knownEpoch: number
   /** The partitions that the member reports as owned. Null means unchanged. */
   readonly owned: Assignment | null
@@ -83,15 +83,15 @@ export function reconcileMember(
 }
 
 /**
- * Returns a subscription predicate for topic ids. It accepts everything if the target is current, since that has only subscribed
- * topics.
+ * Returns a test of whether the member subscribes to a topic id. If the target assignment is up to date, it contains only subscribed
+ * topics, so the test always passes.
  */
 function subscriptionTest(group: ConsumerGroup, member: ConsumerMember): (topicId: string) => boolean {
   if (group.assignmentEpoch >= group.epoch) return () => true
   const names = new Set(group.topicsOf(member))
   return (topicId) => {
     const name = group.host.metadata.topicName(topicId)
-    // Keep unknown topics, which may be new to this node. The next target assignment drops those that were deleted.
+    // Keep an unknown topic id, because this node's metadata may lag. If the topic was deleted, the next target assignment drops it.
     return name === undefined || names.has(name)
   }
 }

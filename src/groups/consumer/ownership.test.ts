@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ConsumerRig } from '../testing/consumer-rig.ts'
 
-/** What librdkafka sends after a heartbeat has timed out. */
+/** The fields of the minimal heartbeat that librdkafka sends after a timeout. */
 const BARE = { rebalanceTimeoutMs: -1, subscribedTopicNames: null, topicPartitions: null }
 
 test('an assignment is repeated until the member reports that it owns it', async () => {

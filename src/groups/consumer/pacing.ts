@@ -6,9 +6,12 @@ import type { Clock } from '../../env/env.ts'
 
 /** The first interval of a member that waits for partitions. */
 export const WAITING_INTERVAL_MS = 100
-/** The first interval after a member's assignment changed; more changes tend to follow, as in a rolling restart. */
+/**
+ * The first heartbeat interval after a member's assignment changed. It is short because more changes tend to follow, as in a rolling
+ * restart.
+ */
 export const SETTLING_INTERVAL_MS = 500
-/** A heartbeat that is this late may never come. */
+/** A member whose heartbeat is later than this is treated as possibly dead. */
 const OVERDUE_MS = 1_000
 
 export class HeartbeatPacing {
@@ -35,7 +38,10 @@ export class HeartbeatPacing {
     this.#dueAtMs.set(memberId, this.#clock.monotonicMs() + intervalMs)
   }
 
-  /** True from a change of the member's assignment until a heartbeat reports it as owned. Meanwhile every response repeats it. */
+  /**
+   * True if the member's assignment changed and no heartbeat has reported owning it yet. Until then, every response repeats the
+   * assignment.
+   */
   isUnconfirmed(memberId: string): boolean {
     return this.#unconfirmed.has(memberId)
   }

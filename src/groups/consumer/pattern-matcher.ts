@@ -52,7 +52,7 @@ export class PatternMatcher {
       }
       return matched
     }
-    // Run even if the previous match failed. Its own caller handles that error.
+    // Queue this match after the previous one, even if that one failed; its error goes to its own caller.
     const result = this.#last.then(match, match)
     this.#last = result
     return result
@@ -65,7 +65,7 @@ export class PatternMatcher {
     const library = await (this.#library ??= this.#env.host.compute(() => import('re2js')))
     try {
       const compiled = library.RE2JS.compile(pattern)
-      // A character compiles to at most two instructions, unless the estimate misread the pattern.
+      // Check the real size too, in case `expandedSize` underestimated. A pattern character compiles to at most two instructions.
       return compiled.programSize() > 2 * PATTERN_SIZE_MAX + 2 ? tooLarge : compiled
     } catch (error) {
       if (!(error instanceof library.RE2JSException)) throw error

@@ -1,5 +1,5 @@
-// The patterns that a consumer group's members subscribe to. A pattern is resolved in the background, with the ACLs of the member whose
-// heartbeat found it unresolved or outdated. The result is a record, so a new coordinator continues with the same topics.
+// The regex subscriptions of a consumer group. Each pattern is resolved to topics in the background, using the ACLs of the member
+// whose heartbeat triggered the resolution. The result is stored in the log, so a new coordinator continues with the same topics.
 
 import type { GroupBatch } from '../group-batch.ts'
 import { adjustCount } from '../heartbeat/heartbeat-group.ts'
@@ -18,7 +18,7 @@ export interface PatternAccess {
 const REFRESH_INTERVAL_MS = 1_000
 
 interface Resolution {
-  /** The `topicsVersion` that the record reflects; undefined if the resolution failed or is running. */
+  /** The `topicsVersion` at which the pattern was resolved; undefined if the resolution failed or is running. */
   version: number | undefined
   /** The earliest time for the next resolution, on the monotonic clock. */
   notBeforeMs: number
@@ -28,7 +28,7 @@ export class PatternSubscriptions {
   readonly #group: ConsumerGroup
   readonly #subscribers = new Map<string, number>()
   readonly #resolutions = new Map<string, Resolution>()
-  /** Patterns that have lost their last subscriber, perhaps only within a batch. */
+  /** Patterns that lost their last subscriber. They may have regained one since, so `deleteUnused` checks again. */
   readonly #abandoned = new Set<string>()
   /** The number of running resolutions, including those of abandoned patterns. */
   #running = 0
@@ -71,9 +71,10 @@ export class PatternSubscriptions {
     const last = this.#resolutions.get(pattern)
     if (last?.version === metadata.topicsVersion()) return
     if (env.clock.monotonicMs() < (last?.notBeforeMs ?? -Infinity)) return
-    // Keep the existing resolution while this node's metadata may be older than it.
+    // Don't resolve again while this node's metadata may be stale, because the stored result may be based on newer metadata.
     if (!isMetadataCurrent && !this.isUnresolved(pattern)) return
-    // All groups share the matcher's queue, which a member that keeps changing its pattern must not fill.
+    // Limit concurrent resolutions, so that a member that keeps changing its pattern can't fill the matcher's queue, which all groups
+    // share.
     if (this.#running > this.#subscribers.size) return
     this.#running++
     const resolution: Resolution = { version: undefined, notBeforeMs: Infinity }

@@ -23,7 +23,8 @@ export function updateTarget(
   const intervalMs = group.configs['consumer.assignment.interval.ms']
   const delayMs = group.assignmentDelayMs(intervalMs * (forNewcomer ? NEWCOMER_INTERVAL_SHARE : 1))
   if (delayMs > 0) return delayMs
-  // The epoch's metadata hash must match the topics used here, or a target computed from stale metadata would never be replaced.
+  // If the topic metadata has changed, bump the epoch to store the hash of the metadata used here. Otherwise a target computed from
+  // stale metadata would never be recomputed.
   if (!group.isMetadataHashUnchanged) group.bumpEpoch(batch)
   const targets = ASSIGNORS[group.assignorName]!({
     members: assignableMembers(group),
@@ -33,7 +34,10 @@ export function updateTarget(
   return undefined
 }
 
-/** Lists members in the order of their next heartbeat, so that the assignor changes those that will learn of it soonest. */
+/**
+ * Lists members in the order of their next heartbeat. The assignor prefers to change earlier members, which will receive their new
+ * assignment soonest.
+ */
 function assignableMembers(group: ConsumerGroup): AssignableMember[] {
   const { metadata } = group.host
   const topics = new Map<string, AssignableTopic>()

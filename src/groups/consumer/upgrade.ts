@@ -37,7 +37,8 @@ export function consumerGroupToJoin(host: GroupHost, batch: GroupBatch, groupId:
   const group = new ConsumerGroup(host, groupId)
   batch.replace(group)
   if (before === undefined || before.isEmpty) return group
-  // Classic assignments use topic names. A topic missing from stale metadata would be dropped here and later assigned twice.
+  // Wait for current metadata, because classic assignments must be translated from topic names to ids. The partitions of an unknown
+  // topic would be dropped here and later get two owners.
   if (!host.isMetadataCurrent) return new GroupError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
   const members = convertibleMembers(host, before)
   if (typeof members === 'string') {
@@ -83,8 +84,8 @@ function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[]
 }
 
 /**
- * A cooperative member goes on reading what it reported as owned, even if its assignment lacks it or was reset by a rebalance. Such
- * partitions count as pending revocation, so nobody else gets them before the member has joined again.
+ * Adds the classic members to the consumer group. A cooperative member keeps reading the partitions that it reported as owned, even
+ * those missing from its assignment. These are marked as pending revocation, so no other member gets them until the member rejoins.
  */
 function addMembers(group: ConsumerGroup, batch: GroupBatch, members: readonly Converted[], epoch: number): void {
   const taken = new Set<string>()

@@ -16,7 +16,7 @@ import { type KeyedRecord, RecordTable, type RecordType } from './record-table.t
 
 /** A type of group, as `kinds.ts` registers it. */
 export interface GroupKind {
-  /** All of its record types. */
+  /** All record types that groups of this kind write. */
   readonly recordTypes: readonly RecordType<unknown>[]
   /** Creates a group without records. The coordinator then loads its table and starts it. */
   create(host: GroupHost, groupId: string): Group & { readonly table: RecordTable }
@@ -147,7 +147,8 @@ export abstract class HeartbeatGroup<
 
   /** Whether a subscribed topic was created, deleted or expanded since the last epoch bump. Cheap enough for every heartbeat. */
   get haveTopicsChanged(): boolean {
-    // A new coordinator's metadata may lag, and acting on it would revoke the partitions of topics that it does not know yet.
+    // Report no change until a new coordinator's metadata has caught up. Otherwise it would revoke the partitions of topics that it
+    // does not know yet.
     return this.host.isMetadataCurrent && !this.isMetadataHashUnchanged
   }
 
@@ -197,7 +198,7 @@ export abstract class HeartbeatGroup<
   protected memberTimers(reason: string): MemberTimers {
     const { host, groupId } = this
     const timers = new MemberTimers(host.env, (memberId) => {
-      // Schedule a retry, which is cancelled once the removal is appended.
+      // Re-arm the timer in case the log rejects the removal. A successful append cancels the timer.
       timers.set(memberId, EXPIRY_RETRY_MS)
       void host.write(groupId, (batch) => {
         this.removeMembers(batch, [memberId])
@@ -209,7 +210,7 @@ export abstract class HeartbeatGroup<
     return timers
   }
 
-  /** Updates the subscription counts. Called by the watchers of records that hold subscribed topics. */
+  /** Updates the per-topic subscription counts when a member's or a pattern's topic list changes from `before` to `after`. */
   protected countSubscription(before: readonly string[] = [], after: readonly string[] = []): void {
     if (before === after) return
     for (const topic of after) {
@@ -220,7 +221,10 @@ export abstract class HeartbeatGroup<
     }
   }
 
-  /** A 52-bit sum of per-topic hashes, so topic order does not matter. It differs from Kafka's hash, but only coordinators compare it. */
+  /**
+   * Hashes the subscribed topics' metadata as a 52-bit sum of per-topic hashes, so topic order does not matter. The value differs
+   * from Kafka's, which is harmless because only coordinators compare it.
+   */
   #metadataHash(): number {
     const { metadata } = this.host
     const version = metadata.topicsVersion()

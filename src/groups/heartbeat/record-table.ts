@@ -24,7 +24,10 @@ export interface KeyedRecord<Value = unknown> {
   readonly value: Value | null
 }
 
-/** Defines a record type, whose id is the key format's only version. The key's fields are the group id and, optionally, the subject. */
+/**
+ * Defines a record type from its key and value formats. As in Kafka, the key format's version is the type id. The key holds the group
+ * id and, optionally, a member id or pattern.
+ */
 export function recordType<Key, KeyInput, Value extends Input, Input>(
   key: MessageFormat<Key, KeyInput>,
   value: MessageFormat<Value, Input>,

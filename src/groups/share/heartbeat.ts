@@ -114,7 +114,8 @@ function updateAndAssignMember(
   const hasNewSubscription = updateMember(group, batch, request, context)
   if (hasNewSubscription || group.haveTopicsChanged) group.bumpEpoch(batch)
   const isDue = group.assignmentDelayMs(configs['share.assignment.interval.ms']) === 0
-  // Wait for the first initialized topic, because an empty assignment would delay the real one by an assignment interval.
+  // Postpone the first assignment until a topic's share state is initialized. An empty assignment now would delay the real one by a
+  // whole assignment interval.
   const isFirstPending =
     group.statePartitions.initializedTopics.length === 0 && group.keeper.progressExpectedInMs !== undefined
   if (group.assignmentEpoch < group.epoch && isDue && !isFirstPending) group.assign(batch)
@@ -140,7 +141,10 @@ function updateAndAssignMember(
   }
 }
 
-/** Shortens the interval while a new assignment is pending. In Kafka, a new group waits a full interval for its first records. */
+/**
+ * Returns the heartbeat interval, shortened while a new assignment is pending so that members get their partitions sooner than in
+ * Kafka.
+ */
 function heartbeatIntervalMs(group: ShareGroup, configs: GroupConfigs): number {
   const intervalMs = configs['share.heartbeat.interval.ms']
   const progressMs = group.keeper.progressExpectedInMs

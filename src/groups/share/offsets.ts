@@ -36,7 +36,7 @@ export async function alterShareOffsets(
   if (group === undefined || topics.length === 0) return new Map()
   const offsets = new Map(topics.map(({ topicId, startOffsets }) => [topicId, startOffsets]))
   return group.keeper.run(async () => {
-    // An unfinished deletion would otherwise remove the new offsets when it is resumed.
+    // Finish any interrupted deletion of these topics first. If it were resumed later, it would remove the new offsets.
     const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) => offsets.has(topicId))
     const error = deleting.length > 0 ? firstStateError(await deleteState(group, deleting)) : undefined
     if (error !== undefined) return error

@@ -20,7 +20,7 @@ test('the first member gets a short heartbeat interval, and its partitions once 
   const end = g.rig.log.logEnd.offset
   assert.equal((await g.heartbeat('a')).assignment, null)
   assert.equal(g.rig.log.logEnd.offset, end)
-  // The response was lost.
+  // Repeat the heartbeat with the previous epoch, as if the response had been lost.
   assert.deepEqual(await g.heartbeat('a', { epoch: joined.memberEpoch }), assigned)
 })
 
@@ -37,7 +37,7 @@ test('members share the partitions, leave, and expire, also under a new coordina
   await g.rig.time.advance(5_000)
   assert.equal((await g.heartbeat('b')).errorCode, ErrorCode.UNKNOWN_MEMBER_ID)
   assert.deepEqual(await g.converge('a'), ['t-0 t-1 t-2 t-3'])
-  // A share group outlives its members.
+  // A share group does not expire after its members are gone.
   await g.rig.time.advance(1_300_000)
   assert.equal((await g.describe()).groupState, 'Empty')
 })
@@ -190,7 +190,6 @@ test('DeleteGroups deletes the state first, and admits no member meanwhile', asy
   await g.heartbeat('a', { epoch: -1 })
   g.port.fails = 'before'
   assert.deepEqual(await g.rig.delete('g'), [ErrorCode.COORDINATOR_NOT_AVAILABLE])
-  // The first retry in the background fails too.
   await g.rig.time.settle()
   const release = g.port.hold()
   g.port.fails = undefined

@@ -40,7 +40,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
     return this.table.get(SHARE_RECORD_TYPES.statePartitions) ?? NO_STATE_PARTITIONS
   }
 
-  /** Also raises the group epoch, because the assignment depends on the initialized partitions. */
+  /** Records the partitions that have share state. Also bumps the group epoch, because only initialized partitions are assigned. */
   setStatePartitions(batch: GroupBatch, state: StatePartitions, epoch = this.epoch + 1): void {
     assert(epoch > this.epoch, 'two changes of share state have one state epoch')
     assertDisjoint(state)
@@ -131,7 +131,7 @@ export function asShareGroup(groupId: string, group: Group | undefined): ShareGr
   return new GroupError(ErrorCode.GROUP_ID_NOT_FOUND, message)
 }
 
-/** Creates the group if the id is free. The caller must write its epoch. */
+/** Returns the share group, creating it if no group has this id. For a new group, the caller must write the group epoch record. */
 export function ensureShareGroup(host: GroupHost, groupId: string, batch: GroupBatch): ShareGroup | GroupError {
   if (batch.group === undefined) batch.replace(new ShareGroup(host, groupId))
   return asShareGroup(groupId, batch.group)

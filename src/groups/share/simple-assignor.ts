@@ -1,6 +1,6 @@
-// The `simple` assignor of share groups (KIP-932). Unlike in a consumer group, several members may read one partition. Each partition
-// gets the same number of members, the smallest with which no member is idle, and the members' partition counts differ by at most one.
-// Members keep their partitions where that allows, because each change makes a client open or close a share session.
+// The `simple` assignor of share groups (KIP-932). Unlike in a consumer group, several members may read one partition. Every
+// partition gets the same number of members, just enough that no member is idle, and the members' partition counts differ by at most
+// one. Members keep their partitions where possible, because each change makes a client open or close a share session.
 
 import { assert } from '../../base/assert.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
@@ -75,7 +75,7 @@ function balance({ members, topics }: Pool): Map<AssignableShareMember, Set<Slot
   }
   const mayTake = (own: Set<Slot>, slot: Slot, limit: number): boolean =>
     own.size < limit && (own.size < quota || extras > 0) && slot.vacancies > 0 && !own.has(slot)
-  // All members keep their quota before any keeps an extra partition.
+  // Reuse the previous assignment in two passes: first up to the quota for every member, then one extra partition.
   for (const limit of [quota, quota + 1]) {
     for (const [{ previous }, own] of held) {
       for (const { topicId, partitions } of previous) {

@@ -33,7 +33,7 @@ export class ShareStateReconciler {
   #retry: Timer | undefined
   #failures = 0
   #isStopped = false
-  /** The last state and inputs that needed no work, cached so that a heartbeat need not check every partition. */
+  /** The state and metadata version at which the last check found no work. Cached so that a heartbeat need not check every partition. */
   #settledAt: { readonly state: StatePartitions; readonly inputs: string } | undefined
 
   constructor(group: ShareGroup) {
@@ -60,7 +60,7 @@ export class ShareStateReconciler {
     this.#retry?.cancel()
   }
 
-  /** Runs the operation after all earlier ones, and once this node knows every topic that an earlier coordinator knew. */
+  /** Queues the operation behind all earlier ones. It runs only once this node's metadata has caught up. */
   async run<Result>(operation: () => Promise<Result | GroupError>): Promise<Result | GroupError> {
     if (this.#operations >= OPERATIONS_MAX) {
       return new GroupError(
@@ -74,14 +74,14 @@ export class ShareStateReconciler {
       if (isReady && !this.#isStopped) return operation()
       return new GroupError(host.coordinatorPartition.unavailable || ErrorCode.COORDINATOR_NOT_AVAILABLE)
     })
-    // The caller gets the rejection.
+    // Keep the queue going if the operation rejects. The caller receives the error through `result`.
     this.#lastOperation = Promise.allSettled([result])
     this.#operations++
     try {
       return await result
     } finally {
       this.#operations--
-      // A failed operation may have left an intent record, which the background work must finish.
+      // A failed operation may have left topics marked as initializing or deleting, so start the background work to finish them.
       this.wake()
     }
   }
@@ -127,7 +127,7 @@ export class ShareStateReconciler {
     const known = new Set(group.statePartitions.initializedTopics.map(({ topicId }) => topicId))
     const initialization = await initializeState(group, {
       topics,
-      // A partition that was added to a topic of the group starts at its beginning, so that its first records are not skipped.
+      // A partition added to a topic that the group already consumes starts at offset 0, so that its first records are not skipped.
       startOffsetOf: ({ topicId }) => (known.has(topicId) ? 0 : UNSET_START_OFFSET),
       replaces: false,
     })
@@ -153,7 +153,7 @@ export class ShareStateReconciler {
     return unionOfPartitions(initializingTopics, subtractPartitions(subscribed, initializedTopics))
   }
 
-  /** Only current metadata proves that a topic was deleted. */
+  /** Returns the topics that have share state but are missing from the metadata. The result is reliable only if the metadata is current. */
   #deletedTopics(): NamedTopic[] {
     const { host, statePartitions } = this.#group
     return topicsWithState(statePartitions).filter(({ topicId }) => host.metadata.topicName(topicId) === undefined)

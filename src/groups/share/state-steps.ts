@@ -1,9 +1,9 @@
-// The steps by which the group coordinator changes a share group's state in the share coordinator. `ShareStateReconciler` runs them one at
-// a time.
+// The steps by which the group coordinator changes a share group's state in the share coordinator. `ShareStateReconciler` runs them
+// one at a time.
 //
-// Every call to the share coordinator carries a group epoch that was committed for this call alone. A deposed group coordinator
-// therefore can't start a call, and a delayed call is fenced by the state epoch of any later one. Each call also identifies the state
-// that existed before that commit, which fences it even if a later group with the same id has lower epochs.
+// Before each call to the share coordinator, a new group epoch is committed, and the call carries it as its state epoch. So a deposed
+// group coordinator can't start a call, and a delayed call is fenced by any later one. Each call also names the state that it expects
+// to replace, so it is fenced even if the group was recreated with lower epochs.
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -26,9 +26,12 @@ export type TopicErrors = ReadonlyMap<string, GroupError>
 export interface ShareStateInitialization {
   readonly topics: readonly NamedPartitions[]
   readonly startOffsetOf: (partition: ShareTopicPartition) => number
-  /** True for a reset. If false, state written by an interrupted attempt is kept, because that attempt may have been a reset. */
+  /**
+   * True for an offset reset, which overwrites existing state. If false, state left by an interrupted attempt is kept, because that
+   * attempt may have been a reset.
+   */
   readonly replaces: boolean
-  /** A precondition, checked in the same event loop turn in which the intent is recorded. */
+  /** Returns an error to abort the operation. Called in the same event loop turn in which the partitions are marked as initializing. */
   readonly refusal?: () => GroupError | undefined
 }
 
@@ -46,7 +49,7 @@ export async function initializeState(
   const stateEpoch = await writeToGroup(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
-    // A deleted group of this id may have left state with a higher epoch.
+    // Choose an epoch above every stored state epoch, because a deleted group with the same id may have left state behind.
     const highest = summaries.reduce((max, one) => Math.max(max, one.stateEpoch), group.epoch)
     group.setStatePartitions(batch, withInitializing(group.statePartitions, topics), highest + 1)
     return group.epoch
@@ -58,7 +61,8 @@ export async function initializeState(
     .map((observed) => ({ ...observed, startOffset: startOffsetOf(observed) }))
   const results = await port.initialize(group.groupId, stateEpoch, partitions)
   for (const [topicId, error] of errorsOf(results)) errors.set(topicId, error)
-  // Mark only whole topics as initialized. The rest of a partial topic would look like added partitions, and start at offset 0.
+  // Mark a topic as initialized only if all its partitions succeeded. Otherwise the failed ones would later be mistaken for newly
+  // added partitions and start at offset 0.
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
   if (done.length === 0) return errors
   return writeToGroup(group, (batch) => {
@@ -67,7 +71,10 @@ export async function initializeState(
   })
 }
 
-/** Returns errors like `initializeState`. This node's metadata must be current, because it determines each topic's partitions. */
+/**
+ * Deletes the group's share state for the topics, and returns errors like `initializeState`. This node's metadata must be current,
+ * because the partition counts come from it.
+ */
 export async function deleteState(
   group: ShareGroup,
   wanted: readonly NamedTopic[],
@@ -92,8 +99,8 @@ export async function deleteState(
   if (topics.length === 0) return errors
   const observed = summaries.filter(({ topicId }) => !errors.has(topicId))
   const results = await port.delete(group.groupId, stateEpoch, observed)
-  // Ignore FENCED_STATE_EPOCH. Either a delayed call left that state, and it is replaced before use, or this coordinator is deposed,
-  // and its next write fails.
+  // FENCED_STATE_EPOCH is safe to ignore. Either a delayed call wrote the newer state, which will be overwritten before it is used,
+  // or this coordinator is deposed and its next write will fail.
   const failures = results.filter(({ errorCode }) => errorCode !== ErrorCode.FENCED_STATE_EPOCH)
   for (const [topicId, error] of errorsOf(failures)) errors.set(topicId, error)
   const done = topics.filter(({ topicId }) => !errors.has(topicId))

@@ -41,7 +41,7 @@ export class ConsumerRig extends GroupRig {
     return groups[0]!
   }
 
-  /** Makes the same node take over again, with only the committed records. */
+  /** Simulates a failover: this node loses leadership, regains it, and reloads the committed records. */
   async failOver(): Promise<void> {
     this.log.loseLeadership()
     this.log.lead()

@@ -43,7 +43,7 @@ export class GroupRig {
   metadataCaughtUp: () => Promise<boolean> = () => Promise.resolve(true)
   hasController = true
   level = KNOWN_LEVELS.max
-  /** Raise it after changing `topics` directly. */
+  /** Increment this after changing `topics` directly. */
   topicsVersion = 0
   /** Config overrides that apply to every group. */
   readonly groupConfigs = new Map<string, string>()

@@ -1,5 +1,5 @@
-// Group offsets are read by topic name, so they are valid only once a later fetch confirms that the source's log still continues the
-// copy. A slow fetch may take many rounds, so each partition keeps the offsets that await confirmation.
+// Holds back group offsets until a later fetch confirms that the source partition has not diverged from its copy. Offsets are read by
+// topic name, so they could otherwise belong to a re-created topic.
 
 import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'

@@ -126,7 +126,7 @@ export class OffsetCopier {
       for (const { of, group, offsets } of pending)
         if (!this.#closing.signal.aborted) await this.#copyGroup(of, group, offsets, timeoutMs)
     })
-    // No write of this round may overlap the next round's.
+    // Wait for all workers even if one fails, so that no write of this round overlaps the next round.
     await Promise.allSettled(workers)
     this.#isCopying = false
     await Promise.all(workers)
@@ -137,7 +137,7 @@ export class OffsetCopier {
     this.#closing.abort()
   }
 
-  /** An offset beyond the log end would make the group reset its position. */
+  /** Caps the offset at the end of the copied log, because a consumer with a higher offset would reset its position. */
   clamp(offset: number, { queue }: PartitionCopy): number {
     return Math.min(offset, queue.end)
   }
@@ -198,8 +198,8 @@ export class OffsetCopier {
   }
 
   /**
-   * Returns the share group's start offsets by `clientPartitionKey`. A share group does not record who set an offset, so the link compares
-   * before it writes.
+   * Returns the share group's start offsets in the destination, by `clientPartitionKey`. The link compares them before it writes, so
+   * that it does not overwrite progress made there.
    */
   async #startOffsets(
     groupId: string,

@@ -1,4 +1,5 @@
-// The copy state of one partition in one link generation: what to fetch next, what to write next, and the progress so far.
+// The state of copying one partition: what to fetch next, what to write next, and the progress so far. It is rebuilt each time the
+// link claims the topic.
 
 import type { FetchablePartition } from '../../backup/node-reader.ts'
 import { assert } from '../../base/assert.ts'
@@ -32,15 +33,15 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
   readonly name: string
   queue: WriteQueue
   cursor: SourceCursor
-  /** True once the destination's leader has fenced earlier generations and reported its log end offset. */
+  /** True once the destination's leader has fenced earlier link processes and reported its log end offset. */
   isOpen = false
   /** Why the source can't be read at the moment. */
   waitingFor: string | undefined
-  /** Set when the destination has been rejecting the partition's writes for a while, to the reason. */
+  /** Why the destination keeps rejecting this partition's writes. Undefined unless they have been failing for a while. */
   unwritable: string | undefined
   /** A refused write is not repeated before this time. */
   retryAtMs = -Infinity
-  /** When a fetch last confirmed that the source's log continues the copy. */
+  /** When a fetch last confirmed that the source's log has not diverged from the copied records. */
   confirmedMs = -Infinity
   /** Everything that the source acknowledged before this time is committed in the destination. */
   copiedUpToMs = -Infinity
@@ -49,7 +50,7 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
   #logStart = 0
   readonly #before: PartitionLink
   #stopped: string | null
-  /** High watermarks that the copy has not reached, with the times at which they were current. */
+  /** Source high watermarks that copying has not reached yet, each with the time it was fetched. Reaching one advances `copiedUpToMs`. */
   #goals: { readonly offset: number; readonly atMs: number }[] = []
   #failingSinceMs: number | undefined
 
@@ -145,7 +146,7 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
 
   cut(bytesMax: number): BatchesToWrite {
     if (!this.isOpen) return { from: 0, to: 0, parts: [] }
-    // A leader of an earlier version would crash on a wider timestamp.
+    // Clamp out-of-range max timestamps below this feature level, because they would crash a leader that runs an earlier version.
     const isWide = this.owner.level.has(Level.WIDE_BATCH_HEADERS)
     return this.queue.cut(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
   }

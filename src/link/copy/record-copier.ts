@@ -1,4 +1,5 @@
-// The record path of a link: the backup's reader fetches from the source's leaders while the restore's sender writes to the destination's.
+// Copies a link's records: fetches from the source's partition leaders and writes to the destination's, reusing the backup and
+// restore code.
 
 import { ClusterFollower } from '../../backup/cluster-follower.ts'
 import { Condition } from '../../env/condition.ts'
@@ -21,7 +22,7 @@ import { TransferSize } from './transfer-size.ts'
 const MIB = 1024 * 1024
 /** Fetching pauses above this many queued bytes. Each source broker may still add one response. */
 const QUEUED_BYTES_MAX = 32 * MIB
-/** The queues of partitions that can't be written count against this limit instead. Fetching pauses above it too. */
+/** A separate limit for the bytes queued in partitions that the destination currently rejects. Fetching pauses above it. */
 const PARKED_BYTES_MAX = 256 * MIB
 const FETCH_BYTES_MAX = 8 * MIB
 const PARTITION_BYTES = 2 * MIB
@@ -57,11 +58,11 @@ export class RecordCopier {
   readonly #writeSize = new TransferSize(2 * PARTITION_BYTES)
   /** Partitions that are not fetched until the destination takes a write again. */
   readonly #parked = new Set<PartitionCopy>()
-  /** The bytes queued in partitions that are not parked. */
+  /** The bytes queued in all partitions, except those in `#parked`. */
   #queuedBytes = 0
   /** Requests in flight that carry records of partitions whose last write succeeded. */
   #writes = 0
-  /** The monotonic time at which the bytes fetched so far are within the rate limit again. */
+  /** Fetching pauses until this monotonic time to stay within the rate limit. */
   #throttledUntilMs = -Infinity
   #isClosed = false
 
@@ -241,8 +242,8 @@ export class RecordCopier {
   }
 
   /**
-   * Bounds the parked bytes by dropping the topic with the most. A queue can only be discarded with its generation, and the next
-   * generation fetches a partition only once its destination leader has responded.
+   * Limits the memory held by unwritable partitions by dropping the topic that holds the most. That discards its queues; after the
+   * topic is claimed again, a partition is fetched only once its destination leader responds.
    */
   #limitParked(): void {
     if (!this.#isParkedFull) return
@@ -274,7 +275,7 @@ export class RecordCopier {
       partition.open(result.end)
       if (!partition.isStopped) this.#follower.add(partition)
     }
-    // Another process wrote under this generation, which is possible only after the destination has lost metadata.
+    // If the destination's log is longer than what we fetched, another process wrote to it (possible after metadata loss), so start over.
     if (result.end > partition.queue.next) {
       this.drop(partition.owner)
       return true
@@ -291,7 +292,7 @@ export class RecordCopier {
 
   #refused(partition: PartitionCopy, result: Result | undefined): boolean {
     const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
-    // OFFSET_OUT_OF_RANGE means that the destination has accepted data loss. The next generation continues at its new log end.
+    // Drop the topic if it was fenced, or if the destination lost data (OFFSET_OUT_OF_RANGE). Claiming it again resumes at the new log end.
     if (code === ErrorCode.FENCED_STATE_EPOCH || code === ErrorCode.OFFSET_OUT_OF_RANGE) {
       this.drop(partition.owner)
       return true

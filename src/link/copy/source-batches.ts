@@ -48,7 +48,7 @@ export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
     }
     const problem = uncopyableProblem(bytes, at)
     if (problem !== undefined) return { runs, problem }
-    // Compaction in a Chronik source may merge fillers across the read position.
+    // A batch that overlaps copied offsets means divergence, unless it is a filler batch: compaction in a Chronik source may merge those.
     if (offset < next && !isFillerAt(bytes, at)) {
       return { runs, problem: `the source has diverged: the copy ends at offset ${next}, inside one of its batches` }
     }
@@ -69,7 +69,7 @@ export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
   return { runs }
 }
 
-/** Whether the first batch that a fetch at the anchor's offset returned is the anchor, or what compaction may have left of it. */
+/** Whether the first fetched batch is the already copied batch `anchor`, allowing for changes by compaction. */
 export function matchesAnchor(bytes: Uint8Array, anchor: BatchAnchor): boolean {
   const offset = header.baseOffsetAt(bytes, 0)
   if (offset > anchor.offset || isFillerAt(bytes, 0)) return true

@@ -16,7 +16,6 @@ function batchAt(offset: number, epoch = 3): Uint8Array {
   return batch
 }
 
-/** The copy ends at offset 10, in epoch 3. Epoch 4 was stored, but never written. */
 function resumed() {
   const epochs = [
     { epoch: 3, startOffset: 0 },

@@ -1,8 +1,9 @@
-// The read position in one partition of the source. It fills the write queue as long as the source's log continues the copy.
+// The read position in one source partition. It fills the write queue for as long as the source's log has not diverged from the
+// copied records.
 //
-// The leader reports a truncation, because each fetch names the last epoch (KIP-320). But epochs do not reveal a re-created topic,
-// and old brokers fetch by name. So at startup, and with such a broker after every interruption, the cursor first fetches a batch
-// that it has already copied (the anchor) and compares it.
+// The leader reports truncation, because each fetch carries the last epoch (KIP-320). But epochs do not reveal a re-created topic,
+// and old brokers fetch by topic name. So at startup, and with such brokers after every interruption, the cursor first refetches an
+// already copied batch (the anchor) and compares it.
 
 import type { BatchAnchor } from '../../base/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
@@ -15,7 +16,7 @@ import type { WriteQueue } from './write-queue.ts'
 
 /** A pause between two responses that counts as an interruption. */
 const PAUSE_MS = { withTopicId: 5_000, without: 1_000 }
-/** For this long, a leader whose epoch is below the copy's is assumed to be deposed. */
+/** How long a leader is assumed to be stale, and is retried, if its epoch is lower than that of the last copied batch. */
 const STALE_LEADER_MS = 20_000
 const NO_BYTES = new Uint8Array(0)
 
@@ -40,7 +41,7 @@ export class SourceCursor {
   readonly #pauseMs: number
   /** The batch that is being fetched for comparison. */
   #verifying: BatchAnchor | null
-  /** The source's log start offset, while that lies beyond the copy. */
+  /** The offset to skip to, set while the source's log start offset is beyond the last copied record. */
   #skipTo: number | undefined
   #heardMs = Infinity
   #staleSinceMs: number | undefined
@@ -70,7 +71,7 @@ export class SourceCursor {
     return this.#verifying === null && this.#skipTo === undefined && this.highWatermark >= 0
   }
 
-  /** Handles a fetch response. The result means the same as that of `idle`. Throws BadBatchError. */
+  /** Handles a fetch response. Returns true if it confirms that the source's log has not diverged. Throws BadBatchError. */
   take(fetched: SessionFetchResult, nowMs: number): boolean {
     if (fetched.isOther) {
       const from = Math.min(fetched.divergesAt ?? Infinity, this.#queue.next)
@@ -125,7 +126,8 @@ export class SourceCursor {
 
   #verify({ bytes, highWatermark }: SessionFetchResult, anchor: BatchAnchor): void {
     if (bytes.length < BATCH_HEADER_BYTES) {
-      // With a higher watermark, the response merely had no space for this partition. A log that is too short fails the next fetch.
+      // An empty response below the high watermark only means that the response was full, so keep verifying. Otherwise stop: the next
+      // fetch detects a truncated log.
       if (highWatermark <= anchor.offset) this.#endVerification()
     } else if (matchesAnchor(bytes, anchor)) this.#endVerification()
     else {
@@ -137,7 +139,7 @@ export class SourceCursor {
 
   #endVerification(): void {
     this.#verifying = null
-    // A rate limit may delay the next fetch, which must not start another verification.
+    // Disable the pause check for the next fetch, so that a delay from rate limiting does not trigger another verification.
     this.#heardMs = Infinity
   }
 
@@ -145,7 +147,7 @@ export class SourceCursor {
     const queue = this.#queue
     const { next } = queue
     const skipTo = this.#skipTo
-    // Kafka's replicas apply retention independently, so a new leader may still have the skipped records.
+    // Cancel the skip if this leader still has the records. Kafka's replicas apply retention independently.
     if (skipTo !== undefined && logStart < skipTo) {
       this.#skipTo = undefined
       return false
@@ -154,14 +156,15 @@ export class SourceCursor {
     const present = runs.reduce((sum, { records }) => sum + records, 0)
     this.mayLackTombstones ||=
       this.isOverdue && next > 0 && skipTo === undefined && next + present < (runs.at(-1)?.to ?? next)
-    // If an abort marker was missed, its producer's next marker would commit the aborted records.
+    // Stop if transaction markers may have been missed: without its abort marker, a transaction would be committed by the producer's
+    // next marker.
     if (this.mayLackTombstones && runs.some((run) => hasTransactionalBatch(run.bytes))) {
       this.problem = MISSED_TOMBSTONES_MESSAGE
       return false
     }
     this.problem = problem
     for (const run of runs) queue.push(run)
-    // A log start may lie inside a batch, so it ends the gap only if the log is empty.
+    // If the source's log is empty, advance to its end. Otherwise wait for a batch, because the log start offset may lie inside one.
     if (runs.length === 0 && skipTo === highWatermark) {
       queue.push({ epoch: -1, to: highWatermark, bytes: NO_BYTES, records: 0, anchor: null })
     }

@@ -58,6 +58,9 @@ export function listTopicsAwaitingLeaders(
   )
 }
 
-/** A topic that was linked without an id gets one when the source is upgraded. */
+/**
+ * Whether the source topic is the linked one. A topic linked without an id always matches, because an upgrade of the source assigns
+ * an id.
+ */
 export const isSameTopic = (linkedId: string, { topicId }: TopicInfo): boolean =>
   linkedId === topicId || linkedId === ZERO_UUID

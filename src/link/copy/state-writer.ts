@@ -1,4 +1,4 @@
-// Stores the progress and the plans of the claimed topics in the destination's metadata, one request at a time.
+// Stores the copy progress, partition counts and configs of this process's topics in the destination's metadata, one request at a time.
 
 import type { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -46,7 +46,7 @@ export class LinkStateWriter {
           const { state } = partition
           const text = JSON.stringify(state)
           const isChanged = this.#stored.get(partition) !== text
-          // A request that fails may still be applied.
+          // Forget the stored state before sending, because a failed request may still have been applied.
           if (isChanged) this.#stored.delete(partition)
           return { partition, state, text, isChanged, queue: partition.queue }
         }),
@@ -60,7 +60,7 @@ export class LinkStateWriter {
       for (const topic of topics) {
         const refusal = refusals.get(topic.link.name)
         if (refusal === undefined) continue
-        // Drop the topic: the next claim either succeeds or reports why it was rejected.
+        // Stop copying the topic. Discovery then tries to take it over again, and reports the reason if that fails.
         this.#copier.drop(topic)
         this.#quietLog.warn("the link could not store a topic's progress", { reason: refusal.message })
       }

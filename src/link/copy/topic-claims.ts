@@ -1,5 +1,6 @@
-// Decides which topics this process copies. A new process takes its topics over at once. If it then loses one, it stands by until the
-// other process releases the topic or stops reporting, so two links never keep fencing each other.
+// Decides which topics this link process may take over (claim). A new process takes its topics at once. If it then loses one to
+// another process, it waits until that process releases the topic or stops reporting, so that two processes never keep fencing each
+// other.
 
 import type { Clock } from '../../env/env.ts'
 import type { LinkedTopic } from '../link-types.ts'

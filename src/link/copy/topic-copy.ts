@@ -1,4 +1,4 @@
-// The copy state of one topic in the generation that this process has claimed.
+// The state of copying one topic, from when this process takes the topic over until it loses or releases it.
 
 import { initialPartitionLink } from '../../base/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
@@ -24,7 +24,7 @@ export class TopicCopy {
   plan: TopicPlan | undefined
   /** True if the source has partitions that the destination lacks. */
   lacksPartitions = false
-  /** True once this generation has ended. */
+  /** True once this process has stopped copying the topic. */
   isDropped = false
   deleteRetentionMs = DELETE_RETENTION_MS
   #sequence = 0
@@ -54,7 +54,7 @@ export class TopicCopy {
     return this.#copiedUpToMs === -Infinity ? -1 : Math.ceil(this.clock.monotonicMs() - this.#copiedUpToMs)
   }
 
-  /** What a report would store now. */
+  /** The topic's current link state, as the next progress report would store it. */
   get state(): LinkedTopic {
     const { link, lagMs, partitions } = this
     const reportedAtMs = this.clock.nowMs()
@@ -76,7 +76,7 @@ export class TopicCopy {
     return this.partitions.slice(from)
   }
 
-  /** The fields that fence and order this generation's next change. */
+  /** Starts the next AlterLinks change for this topic, with the generation for fencing and the next sequence number. */
   nextChange(action: number): LinkChangeRequest {
     const { name, topicId, generation } = this.link
     return { action, name, topicId, generation, sequence: ++this.#sequence }

@@ -48,7 +48,7 @@ export class TopicDiscovery {
   readonly #writer: LinkStateWriter
   readonly #level: DestinationLevel
   readonly #completion: LinkCompletion
-  /** By topic name: the configs that its last plan left out. */
+  /** The source configs that were not copied, by topic name. */
   readonly #dropped = new Map<string, readonly string[]>()
   readonly #claims: TopicClaims
   readonly #goneRounds = new WeakMap<TopicCopy, number>()
@@ -114,7 +114,7 @@ export class TopicDiscovery {
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
     if (added.length > 0) {
-      // The source may have taken so long to respond that a failover has happened since.
+      // Read the link state again before creating topics, because a failover may have happened while the source was responding.
       await this.#readLinks()
       if (this.#completion.isComplete) return
       await this.#create(added, source.clusterId)
@@ -133,7 +133,7 @@ export class TopicDiscovery {
     if (rounds < GONE_ROUNDS) return
     const hasId = topic.sourceTopicId !== ZERO_UUID
     if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, TOPIC_MISSING)
-    // The source now has topic ids, so start a new generation that uses them.
+    // The source was upgraded and now has topic ids. Drop the topic, so that it is picked up again with its id.
     if (info !== undefined && !hasId) return this.#copier.drop(topic)
     for (const partition of topic.partitions) this.#copier.stop(partition, hasId ? TOPIC_RECREATED : TOPIC_MISSING)
   }
@@ -200,7 +200,7 @@ export class TopicDiscovery {
       return []
     }
     const plans = await this.#options.planTopics(wanted)
-    // Configs are read by name, and those of a re-created topic must not reach the copy of the old one.
+    // Read the topic ids again. Configs are read by name, so they must be discarded if the topic was re-created meanwhile.
     const after = await this.#readSource()
     if (isDue) this.#plannedMs = nowMs
     return wanted.flatMap((info) => {
@@ -246,7 +246,7 @@ export class TopicDiscovery {
       destination,
       due.map(({ name, topicId, generation }) => ({ ...claim, name, topicId, generation })),
     )
-    // Read the state again, because the previous generation's state is final only after the claim.
+    // Read the state again, because the previous link process could still change it until the claim fenced that process.
     const claimed = await this.#readLinks(true)
     for (const { name, topicId, generation } of due) {
       const [link, info, refusal] = [claimed.get(name), source.topics.get(name), refusals.get(name)]

@@ -1,9 +1,9 @@
-// Sizes a link's fetches or writes so that each takes a few seconds at most. On a slow network a full-sized one would delay the other
-// partitions in it, and with them the lag, the group offsets and a promotion.
+// Adapts the size of a link's fetches and writes so that each takes a few seconds at most. On a slow network, larger requests would
+// delay other partitions, group offsets and promotions.
 
 const BYTES_FIRST = 1024 * 1024
 const BYTES_MIN = 128 * 1024
-/** A transfer that takes less doubles the size, and one that takes more than `SLOW_MS` halves it. */
+/** A transfer faster than `FAST_MS` doubles the size, and one slower than `SLOW_MS` halves it. */
 const FAST_MS = 1_500
 const SLOW_MS = 4_000
 

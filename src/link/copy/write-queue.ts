@@ -78,9 +78,9 @@ export class WriteQueue {
 
   push({ epoch, to, bytes, records, anchor }: EpochRun): void {
     assert(Number.isSafeInteger(to) && to >= this.next, 'a link queues batches out of order')
-    // A gap before a batch belongs to that batch's epoch, which ends after the gap.
+    // Start a new epoch at the end of the previous batch, so that any offset gap before this batch belongs to the new epoch.
     if (this.#epochs.at(-1)?.epoch !== epoch) this.#epochs.push({ epoch, startOffset: this.next })
-    // Small runs of a partition that can't be written would each keep a whole response in memory.
+    // Copy small slices when the queue backs up, because each would otherwise keep its whole fetch response in memory.
     const isPinning = this.#queue.length > 2 && bytes.length < bytes.buffer.byteLength / 4
     this.#queue.push({
       piece: { to, object: 'the source' },

@@ -64,7 +64,7 @@ function fetchAt(
   wanted: TopicPartition & { readonly offset: number },
   partitionBytesMax: number,
 ): Promise<FetchedBatches> {
-  // The wait gives a broker time to read from tiered storage.
+  // Keep the default fetch wait, which gives the broker time to read from tiered storage.
   const options = { ...CONSUMER_DEFAULTS, partitionBytesMax }
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const [node] = (await groupByLeader(cluster, [wanted])).keys()

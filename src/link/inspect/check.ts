@@ -216,7 +216,7 @@ async function rangesOf(cluster: Cluster, partitions: readonly TopicPartition[])
   return partitions.map((one, i) => ({ ...one, start: starts[i]!.offset, end: ends[i]!.offset }))
 }
 
-/** Whether the source once took over from the destination, which makes this link a failback. */
+/** Whether this link is a failback: the source has promoted topics that it once copied from the destination. */
 async function isFailBack({ source, destination }: LinkClusters): Promise<boolean> {
   if ((await source.anyConnection()).versionOf(describeLinksApi) === undefined) return false
   const { clusterId } = await destination.refresh([])

@@ -5,7 +5,10 @@ import { buildBatch } from '../../records/build.ts'
 import type { StoredBatch } from './batch-reader.ts'
 import { compareLogs } from './compare-logs.ts'
 
-/** A word is a batch of ten offsets: `k=v,…` with `k` alone for a tombstone, `!` after an aborted batch, and `-` for a gap. */
+/**
+ * Builds a log from text. Each word is a batch of ten offsets, such as `k=v,…`. `k` alone is a tombstone, a trailing `!` marks an
+ * aborted batch, and `-` is a gap.
+ */
 function* log(text: string): Generator<StoredBatch, undefined> {
   for (const [i, word] of text.split(' ').entries()) {
     if (word === '-') continue

@@ -49,8 +49,8 @@ export async function compareLogs(
 }
 
 /**
- * Finds a one-sided tombstone whose key still has an older value on the other side. Compaction removes a tombstone only after the
- * values that it deletes.
+ * Looks for a tombstone that only one log has, while the other log still has an older value for its key. Compaction cannot cause
+ * that, because it removes the values first.
  */
 async function lostTombstone(
   open: () => readonly Batches[],
@@ -76,7 +76,7 @@ async function walk(source: Batches, copy: Batches, comparer: Comparer, range: R
   while (a !== undefined || b !== undefined) {
     const next = Math.min(a?.next ?? Infinity, b?.next ?? Infinity)
     const pair: Pair = [a?.next === next ? a : undefined, b?.next === next ? b : undefined]
-    // Beyond the end, records only explain what compaction removed before it.
+    // Batches beyond the range are not compared. They are only checked for newer records that explain why compaction removed a key.
     if (next > range.end) comparer.supersede(pair)
     else {
       const difference = comparer.compare(pair)
@@ -92,9 +92,9 @@ async function walk(source: Batches, copy: Batches, comparer: Comparer, range: R
 class Comparer {
   records = 0
   readonly #range: Range
-  /** By the digest of their key: records on one side only that nothing has superseded yet. */
+  /** Records found in only one log, for which no later record with the same key has been seen yet. Keyed by key digest. */
   readonly #unmatched = new Map<string, LoneRecord>()
-  /** Tombstones on one side only, keyed the same way. The other side may have expired them. */
+  /** Tombstones found in only one log, by key digest. The other cluster may have expired them. */
   readonly loneTombstones = new Map<string, LoneRecord>()
 
   constructor(range: Range) {

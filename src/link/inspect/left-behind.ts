@@ -13,7 +13,7 @@ export interface UncopiedSourceData {
   readonly notLinked: readonly string[]
   /** Topics in `notLinked` whose name belongs to a different topic in the destination. */
   readonly shadowed: readonly PromotionObstacle[]
-  /** Records beyond the copies of promoted topics. */
+  /** Partitions of promoted topics that have records in the source which were never copied. */
   readonly late: readonly PromotionObstacle[]
 }
 

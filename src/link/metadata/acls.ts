@@ -87,7 +87,7 @@ const HELD_BACK = "it would allow what an ACL that can't be copied restricts"
 /** Collects the ways in which the destination's ACLs differ from the source's. */
 class Differences {
   readonly problems: LinkProblem[] = []
-  /** The ACLs whose absence or presence makes the destination allow more than the source does. */
+  /** ACL changes that failed, leaving the destination more permissive than the source. */
   readonly unenforced: AclBinding[] = []
   refusal: string | undefined
 
@@ -101,7 +101,7 @@ class Differences {
     this.refusal ??= `ACL "${formatAclBinding(acl)}": ${reason}`
   }
 
-  /** Returns the grants that overlap no failed restriction, and reports the others. */
+  /** Returns the permissive ACL changes that are safe to apply, and reports those that overlap a restriction that could not be applied. */
   safe(grants: readonly AclBinding[]): AclBinding[] {
     return grants.filter((acl) => {
       const isSafe = !this.unenforced.some((other) => mayOverlap(acl, other))
@@ -117,10 +117,13 @@ const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
     ? overlap(acl, other)
     : acl.resourceType === other.resourceType
 
-/** An ACL that can't be copied holds back only the grants that overlap it. Throws LinkError and the client's errors. */
+/**
+ * Copies the source's ACLs to the destination. If a restriction can't be copied, only the grants that overlap it are skipped. Throws
+ * LinkError and client errors.
+ */
 export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
   const source = await withAclHint('Describe on the source cluster', readAcls(scope.source))
-  // A source whose authorizer was switched off has not revoked anything.
+  // Change nothing if the source has no authorizer. Disabling it must not delete the copied ACLs.
   if (source === undefined) return { count: 0, problems: [] }
   const differences = new Differences()
   const { problems } = differences
@@ -138,7 +141,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
   const extra = present.filter((acl) => !there.has(keyOf(acl)))
   const revoked = extra.filter((acl) => ledger.has(keyOf(acl)))
-  // After a failover and a link back, these are the ACLs that were revoked in the meantime.
+  // Warn about ACLs that exist only in the destination. After a failback, they may have been revoked in the source meanwhile.
   for (const acl of extra) {
     const isOfOtherTopic = isOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)
     if (!ledger.has(keyOf(acl)) && !isOfOtherTopic) differences.note('warning', acl, ONLY_HERE)
@@ -208,8 +211,8 @@ async function apply(
 }
 
 /**
- * Returns the changes to withhold after a promotion: those that could affect applications which have moved to the destination, and
- * grants that would allow too much without them.
+ * Returns the ACL changes to skip once topics are promoted: those that could affect clients now running in the destination, and
+ * grants that overlap a skipped restriction.
  */
 function withheldOf(
   { missing, revoked }: Record<'missing' | 'revoked', readonly AclBinding[]>,
@@ -238,7 +241,7 @@ function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, d
       else invalidAllows.set(acl, reason)
       return false
     }
-    // Copy it anyway, because allow.everyone.if.no.acl.found would open a resource that has no ACLs.
+    // Warn but still copy the ACL, because with allow.everyone.if.no.acl.found a resource without ACLs is open to everyone.
     if (unmatched !== undefined) differences.note('warning', acl, `it allows nobody here: ${unmatched}`)
     if (isWriteFence(acl)) differences.note('warning', acl, 'not copied: it would stop the producers here too')
     return !isWriteFence(acl)

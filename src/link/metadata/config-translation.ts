@@ -21,7 +21,7 @@ export interface TranslatedTopicConfigs {
   readonly dropped: readonly string[]
 }
 
-/** Kafka 3.6 split it into a limit for the past and one for the future (KIP-937). */
+/** Kafka 3.6 split this config into one limit for the past and one for the future (KIP-937). */
 const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
 const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
 /** Configs that name the source's brokers, or concern record formats that no linked topic has. */

@@ -61,7 +61,7 @@ export class LinkLedger {
     for (const key of keys) this.#keys.delete(key)
   }
 
-  /** A digest, so that reading the topic does not list the ACLs. */
+  /** Returns the record key for an item. It is a hash, so that readers of the topic cannot see the ACLs. */
   #keyOf(item: string): string {
     return this.#prefix + sha256Text(item)
   }

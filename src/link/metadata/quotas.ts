@@ -22,7 +22,7 @@ interface Quota {
 }
 
 const keyOf = ({ entity, name }: Quota): string => `${quotaEntityKey(entity)} ${name}`
-/** Stored in the ledger. It includes the value, so that a quota that an operator changes stops being the link's. */
+/** The quota's entry in the link's ledger. It includes the value, so that the link stops managing a quota once an operator changes it. */
 const itemOf = (quota: Quota): string => `${keyOf(quota)}=${quota.value}`
 
 function textOf({ entity, name, value }: Quota): string {
@@ -91,7 +91,7 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
   const kept = await alter(destination, removed, { remove: true, validateOnly: dryRun })
   for (const [quota, reason] of [...unset, ...kept]) note('error', quota, reason)
   if (!dryRun && isFollowed) {
-    // A value that could not be replaced remains owned by the link.
+    // Keep the ledger entries of values that could not be replaced or removed, so that the link still manages them.
     const replaced = new Set([...changed, ...removed].filter((one) => !unset.has(one) && !kept.has(one)).map(keyOf))
     const staying = [...present.values()].filter((one) => !replaced.has(keyOf(one)))
     await ledger.keepOnly([...source.values(), ...staying].map(itemOf))

@@ -15,7 +15,10 @@ export interface SyncResult {
   readonly count: number
   /** What differs from the source, and why. */
   readonly problems: readonly LinkProblem[]
-  /** Why the copies would be unprotected or unreadable. It prevents a promotion, and for ACLs the start of a link. */
+  /**
+   * Set if the copied topics would be unprotected or unreadable, to the reason. This blocks a promotion and, for ACLs, the start of a
+   * link.
+   */
   readonly refusal?: string | undefined
 }
 

@@ -16,7 +16,7 @@ import {
 } from './config-translation.ts'
 import { type LinkClusters, withAclHint } from './scope.ts'
 
-/** The defaults come from every node, so they are not read for every plan. */
+/** How long the destination's topic defaults are cached, because reading them queries every node. */
 const DEFAULTS_REUSE_MS = 60_000
 
 export class TopicPlanner {
@@ -60,7 +60,7 @@ export class TopicPlanner {
       const read = retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
         const { nodes } = await destination.refresh([])
         const asked = nodes.map((node) => readTopicDefaults(destination, node))
-        // A node that is down must not block the topics. The next read includes it again.
+        // Succeed if any node responds, so that a node that is down does not block linking.
         await Promise.any(asked).catch(() => Promise.all(asked))
         return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
       })

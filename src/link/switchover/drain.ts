@@ -1,5 +1,5 @@
-// Copies the rest of a quiet source. It runs a link of its own, which fences a running one and checks each log against the source's, so a
-// promotion does not depend on any other process.
+// Copies the remaining data of an idle source before a promotion. It runs its own link, which fences any running link process, so the
+// promotion does not depend on another process.
 
 import type { LinkProblem } from '../../base/link-report.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
@@ -43,7 +43,7 @@ export class Drain {
     }
   }
 
-  /** The configs that the promoted topics lack. */
+  /** The problems with individual topics, such as configs that were not copied. */
   get problems(): LinkProblem[] {
     return this.#run.problems.all.filter(({ name }) => name !== null)
   }

@@ -33,7 +33,7 @@ const END_COPY: Step = {
 const SEAL: Step = {
   action: LinkAction.finishPromotion,
   seals: true,
-  // The log is shorter if the destination has accepted data loss in between.
+  // Cap `copiedEnd` at the log end, which is lower if the destination accepted data loss since the previous step.
   stateAt: (end, before) => ({ ...before, end, copiedEnd: Math.min(before.copiedEnd, end) }),
 }
 
@@ -65,7 +65,7 @@ async function runStep(
   { action, seals, stateAt }: Step,
   unfinished: Map<string, string>,
 ): Promise<LinkedTopic[]> {
-  // A link may have added partitions until it was fenced, and an earlier command may have stored the ends of the copies.
+  // Reread the link state: a link may have added partitions before it was fenced, and an interrupted run may have stored end offsets.
   const ids = new Set(chosen.map(({ topicId }) => topicId))
   const topics = (await describeLinks(destination)).filter(({ topicId }) => ids.has(topicId))
   assert(
@@ -138,7 +138,7 @@ function findLogEnds(
       for (const [i, result] of results.entries()) {
         const write = writes[i]!
         if (result.errorCode === ErrorCode.NONE) ends.set(clientPartitionKey(write), result.end)
-        // No generation follows this one, so another command has finished the promotion.
+        // Being fenced here means that another command has finished the promotion, so use the stored end offset.
         else if (result.errorCode === ErrorCode.FENCED_STATE_EPOCH) ends.set(clientPartitionKey(write), write.end)
         else errors.set(clientPartitionKey(write), result.errorCode)
       }

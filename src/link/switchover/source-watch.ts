@@ -56,7 +56,7 @@ export class SourceWatch {
     const { source, quietMs, timeoutMs, onWaiting } = this.#options
     const { timers } = source.env
     let before = await this.sample()
-    // Only the pauses count, because a sample takes longer with more groups and partitions.
+    // Count only the pauses towards the timeout, because sampling itself can be slow with many groups and partitions.
     for (let waitedMs = 0; ;) {
       waitedMs += Math.max(quietMs, PAUSE_MS_MIN)
       await sleepFor(timers, quietMs)
@@ -128,8 +128,8 @@ export class SourceWatch {
   }
 
   /**
-   * Finds groups that lag on partitions they still have assigned. A member may commit less often than the source is sampled, and its
-   * group would then repeat records in the destination.
+   * Finds groups with lag on partitions that their members still hold. Such a member may be consuming without having committed yet,
+   * and would reprocess records in the destination.
    */
   async #unfinishedReaders(sample: SourceSample): Promise<PromotionObstacle[]> {
     const ends = new Map(sample.ends.map((end) => [clientPartitionKey(end), end.offset]))

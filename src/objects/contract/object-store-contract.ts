@@ -60,7 +60,7 @@ function contentContract(check: Check): void {
       bytes: bytes.length,
       read: ({ from, to }) => {
         asked.push(to - from)
-        // Return several chunks, so that a chunk boundary falls inside the piece.
+        // Return two chunks, to test that the store handles a range split across chunks.
         const middle = from + Math.floor((to - from) / 3)
         return Promise.resolve([bytes.subarray(from, middle), bytes.subarray(middle, to)])
       },

@@ -4,7 +4,7 @@ import type { Prng } from '../../env/sim/prng.ts'
 import type { OutgoingAnswer } from '../../env/outgoing-http.ts'
 import type { TestS3, TestS3Request } from './test-s3.ts'
 
-/** The probability of each anomaly per applicable request. A correct client survives all of them while they are below 1. */
+/** The probability of each anomaly per applicable request. A correct client must succeed as long as each is below 1. */
 export interface S3AnomalyRates {
   /** CompleteMultipartUpload is not carried out. Its status is 200, and its body is empty, cut off or an error. */
   failedCompletion: number

@@ -83,7 +83,7 @@ export class CompactionOutput {
     if (this.#run === undefined) return
     const { from, to, epoch } = this.#run
     this.#run = undefined
-    // A linked or restored segment may begin further below the log start than one filler can span.
+    // Write several fillers if needed, because the gap at the start of a linked or restored segment can exceed what one filler spans.
     for (let base = from; base <= to; base = asOffset(base + FILLER_OFFSETS_MAX)) {
       this.#push(fillerBatch(base, asOffset(Math.min(to, base + FILLER_OFFSETS_MAX - 1)), epoch))
     }

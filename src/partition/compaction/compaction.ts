@@ -158,7 +158,7 @@ export function compactionVerdictOf(
   const latest = newest.offsets.get(record.key)
   if (latest !== undefined && record.offset < latest) return 'outlived'
   if (record.hasValue) return 'stays'
-  // A tombstone that this pass does not know to be its key's newest record may still be needed to delete older values.
+  // Remove a tombstone only if this pass found it to be its key's newest record; otherwise it may still have older values to delete.
   const mayGo = latest === record.offset && record.offset < tombstones.upTo
   return mayGo && record.timestampMs < tombstones.before ? 'expired' : 'stays'
 }
@@ -190,7 +190,8 @@ async function findNewest(log: CompactableLog, end: Offset, options: Pass): Prom
     }
     upTo = header.nextOffsetAt(chunk, at)
   }
-  // After a partial scan, some of a producer's last batches may lie below its start. Keep all of that producer's batches until a full scan.
+  // A resumed scan may have missed some of a producer's last batches. Drop that producer's entry, so that all its batches keep their
+  // sequences.
   for (const [producerId, { length }] of from > log.localStart ? lastOfProducer : []) {
     if (length < BATCHES_PER_PRODUCER) lastOfProducer.delete(producerId)
   }

@@ -95,7 +95,7 @@ test('compaction waits until enough of the sealed, committed segments is dirty',
 
 test('a dirty ratio below one half is not enough', async () => {
   const world = await rig()
-  // Distinct keys: nothing gets smaller.
+  // Use distinct keys, so that compaction removes nothing.
   for (let i = 0; i < 40; i++) append(world.log, [{ key: `unique ${i}`, value: value(i) }])
   await seal(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
@@ -158,7 +158,6 @@ test('recent records are not compacted, and exceeding the maximum compaction lag
   world.replica.highWatermark = world.log.end.offset
   assert.equal(await world.run({ 'min.compaction.lag.ms': 501 }), undefined)
   assert.equal((await world.run({ 'min.compaction.lag.ms': 499 }))?.kind, 'compacted')
-  // Little is dirty besides the record that sealed the segments.
   append(world.log, [{ key: 'one', value: value(1), timestampMs: COMPACTION_NOW - 100 }])
   await seal(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
@@ -191,7 +190,6 @@ test('a tombstone of any age is removed delete.retention.ms after the first comp
   ]
   assert.equal((await world.run())?.kind, 'compacted')
   assert.deepEqual(await left(), both)
-  // Nothing else is dirty.
   clock.stall(CONFIG['delete.retention.ms'])
   assert.equal(await world.run(), undefined)
   clock.stall(1)

@@ -36,7 +36,7 @@ export class Compactor {
   #resumeFrom: Offset | undefined
   /** Wall-clock time at which the tombstones retained by the last run become removable. */
   #deleteHorizonMs = Infinity
-  /** Incremented when data below `#cleanedTo` may have changed. */
+  /** Counts the truncations that may have changed already compacted data, so that a running pass can detect one. */
   #resets = 0
 
   /** `formatLevel` returns the feature level whose formats may be written to the log's directory. */
@@ -104,7 +104,7 @@ export class Compactor {
     if (result.kind === 'compacted') {
       const { cleanedTo, sealedTo, deleteHorizonMs = Infinity, abortsKept = [], ...totals } = result
       this.#transactions.onCompacted(cleanedTo, abortsKept)
-      // A horizon in the past belongs to tombstones that are retained for another replica.
+      // If the horizon has already passed, the tombstones were retained for another replica, so check again after an interval.
       this.#deleteHorizonMs = deleteHorizonMs >= now ? deleteHorizonMs : now + TOMBSTONE_RECHECK_MS
       this.#resumeFrom = cleanedTo < sealedTo ? cleanedTo : undefined
       if (this.#resumeFrom === undefined) this.#cleanedTo = sealedTo

@@ -13,7 +13,7 @@ test('a producer without state may start at any sequence, but not skip a rejecte
   const early = (sequence: number): number => refusal(partition, batchOf(['b'], producer(sequence)))
   const tooFew = { inSyncReplicas: 0 }
   assert.equal(refusal(partition, batchOf(['a'], producer(7)), tooFew), ErrorCode.NOT_ENOUGH_REPLICAS)
-  // Sent before the error arrived. Accepting it now would put it permanently ahead of the earlier batch.
+  // This batch was sent before the producer saw the error. Accepting it would put it ahead of the rejected batch.
   assert.equal(early(8), ErrorCode.NOT_ENOUGH_REPLICAS)
   clock.stall(31_000)
   assert.equal(early(8), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
@@ -27,7 +27,6 @@ test('a producer without state may start at any sequence, but not skip a rejecte
   clock.stall(31_000)
   assert.equal(produced(partition, batchOf(['a'], producer(7))).baseOffset, 0)
   assert.equal(produced(partition, batchOf(['b'], producer(8))).baseOffset, 1)
-  // A new epoch has nothing to wait for.
   assert.equal(produced(partition, batchOf(['c'], producer(0, 1))).baseOffset, 2)
 })
 
@@ -42,13 +41,12 @@ test('batches after a rejected one get the same error until it is appended or ab
   assert.equal(send(1), ErrorCode.KAFKA_STORAGE_ERROR)
   log.refuseWith = undefined
   assert.deepEqual([send(2), send(3)], Array(2).fill(ErrorCode.KAFKA_STORAGE_ERROR))
-  // A retry of a stored batch says nothing about the missing ones.
+  // A duplicate of a stored batch must not change which batches are considered missing.
   assert.equal(send(0), undefined)
   // The first batch is retried, and a new one overtakes the others.
   assert.equal(send(1), undefined)
   assert.equal(send(4), ErrorCode.KAFKA_STORAGE_ERROR)
   assert.deepEqual([send(2), send(3), send(4)], [undefined, undefined, undefined])
-  // No rejected batch could precede this one.
   assert.equal(send(7), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   log.refuseWith = 'not-leader'
   assert.equal(send(5), ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -96,7 +94,6 @@ test('a batch that a former leader rejected is awaited even if its successors ar
     Array(4).fill(undefined),
   )
   assert.equal(send(1, 8), undefined)
-  // This holds however much later it happens, and despite any rejection long ago.
   clock.stall(3_600_000)
   assert.equal(send(7), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   clock.stall(3_000)
@@ -113,7 +110,7 @@ test('an expired producer continues at once; another producer without state only
   log.lead()
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
-  // But it cannot skip a batch that another node has just rejected.
+  // An expired producer still may not skip a sequence, because another node may just have rejected that batch.
   assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal(produced(partition, batchOf(['b'], producer(1))).baseOffset, 1)
   const stamp = { producerId: 6, producerEpoch: 0, baseSequence: 3 }

@@ -21,7 +21,7 @@ import {
 } from '../../records/batch-header.ts'
 
 const PRODUCERS_MAX = 10_000
-/** How long the retry of a missing batch is expected to arrive at any moment. */
+/** For this long after a batch is rejected, its retry is expected, and later batches get the same retriable error. */
 const AWAITED_MS = 30_000
 /**
  * How long to wait for a batch that another node rejected. Its retry arrives after the producer's backoff, at most a second. If it
@@ -77,7 +77,10 @@ export class MissingBatches {
     if (this.#makeSpace(missing.sinceMs)) this.#byProducer.set(producerId, missing)
   }
 
-  /** Evicts only an entry that has gone quiet. If active producers evicted each other, none would be tracked long enough to be accepted. */
+  /**
+   * Makes room by evicting the oldest entry, but only if it is idle. Otherwise active producers could keep evicting each other's
+   * entries before their waits end, and none would ever be accepted.
+   */
   #makeSpace(nowMs: number): boolean {
     if (this.#byProducer.size < PRODUCERS_MAX) return true
     for (const [oldest, { sinceMs }] of this.#byProducer) {
@@ -100,7 +103,7 @@ export class MissingBatches {
     }
   }
 
-  /** Drops the entry if the log's next sequence, `expected`, is already past it, because the batch was appended unobserved. */
+  /** Drops the producer's entry if `expected`, the log's next sequence, is past the missing batch, which must then have been appended. */
   forgetBefore(producerId: number, expected: number): void {
     const missing = this.#byProducer.get(producerId)
     if (missing !== undefined && isAfter(expected, missing.next)) this.#byProducer.delete(producerId)
@@ -129,9 +132,9 @@ export class MissingBatches {
   }
 
   /**
-   * For a gap from `expected` up to the batch at `at` that this node never saw: true while the missing batches may still arrive after
-   * another node rejected them. The wait runs from this batch's first rejection. It is longer for a producer without state, which
-   * must not skip the gap.
+   * Whether to keep waiting for the sequences from `expected` up to the batch at `at`, which another node may have rejected. The wait
+   * starts when this batch is first rejected. It is longer for a producer without state, which would otherwise be allowed to skip the
+   * gap.
    */
   mayGapStillFill(
     bytes: Uint8Array,

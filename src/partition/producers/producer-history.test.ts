@@ -51,7 +51,7 @@ class Producer {
     const { log } = this
     switch (step) {
       case 'send': {
-        // Responses take time, so this batch may be sent after an earlier one has failed, but not on a new connection.
+        // After a failure, a new connection resends the failed batch first. Only on the old connection may later batches still go out.
         if (this.#isNew && this.#unanswered.some(({ state }) => state === 'failed')) break
         if (this.#unanswered.length === BATCHES_PER_PRODUCER) break
         const sent: Sent = { sequence: this.#next++, state: 'failed' }
@@ -99,13 +99,13 @@ class Producer {
     const batch = request(batchOf([String(sent.sequence)], { producer }))
     const result = this.partition.produce({ ...batch, inSyncReplicas: this.#inSyncReplicas })
     if (result.kind === 'refused') {
-      // Even a batch sent before an earlier one's response must get a retriable error: librdkafka bumps its epoch on a sequence error.
+      // Every rejection must be retriable, even for a pipelined batch, because librdkafka bumps its epoch on a sequence error.
       assert.ok(RETRIABLE.has(result.error), `${result.error}: ${result.message}`)
       sent.state = 'failed'
       return
     }
     sent.state = 'waits'
-    // Nobody else writes here.
+    // The offset equals the sequence, because this is the only producer.
     assert.equal(result.baseOffset, sent.sequence)
     void completed(this.partition, result).then((error) => {
       if (error === ErrorCode.NONE) this.#unanswered.splice(this.#unanswered.indexOf(sent), 1)

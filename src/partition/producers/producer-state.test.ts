@@ -61,7 +61,7 @@ test('a batch older than the last five is a duplicate only if all batches since 
   const state = new ProducerState()
   const append = appender(state)
   const kindOf = (sequence: number, count = 1): string => state.check(batch(sequence, count), 0).kind
-  // The producer started elsewhere, or in an earlier topic of this name, so sequences before 41 may not be stored.
+  // This producer starts at sequence 41, so the partition cannot assume that it has stored earlier sequences.
   for (let sequence = 41; sequence < 53; sequence += 2) append(batch(sequence, 2), 2)
   assert.deepEqual([kindOf(41, 2), kindOf(39, 2), kindOf(40, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
   // This batch overlaps the cached batches.
@@ -69,7 +69,7 @@ test('a batch older than the last five is a duplicate only if all batches since 
   const found = state.check(batch(41, 2), 0)
   assert.ok(found.kind === 'old-duplicate')
   assert.equal(found.oldest.firstSequence, 43)
-  // A gap, such as compaction leaves.
+  // Leave a gap in the sequences, as compaction can.
   append(batch(55))
   for (let sequence = 56; sequence < 61; sequence++) append(batch(sequence))
   assert.deepEqual([kindOf(55), kindOf(51, 2), kindOf(41, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
@@ -153,7 +153,7 @@ function fixtureState(logAppendTimeMs: number | undefined): ProducerState {
   append(batch(0, 1, 4, 9), 1, 5)
   if (logAppendTimeMs === undefined) return state
   for (const entry of state.entries()) {
-    // One was appended before the topic used LogAppendTime.
+    // The first batch has no log append time, as if it were written before the topic used LogAppendTime.
     entry.batches = entry.batches.map((one, i) => (i === 0 ? one : { ...one, logAppendTimeMs }))
   }
   return state

@@ -71,7 +71,7 @@ export type SequenceCheck =
 
 const NEXT: SequenceCheck = { kind: 'next' }
 
-/** Half the sequence space. Sequences wrap after 2^31 - 1, so one that is further back could equally be ahead. */
+/** The furthest back that a sequence can be recognized as older: half the sequence space, because sequences wrap after 2^31 - 1. */
 const EARLIER_MAX = 0x3fff_ffff
 
 /** The log position that must be committed before the batch, or a duplicate of it, is acknowledged. */
@@ -155,7 +155,8 @@ export class ProducerState {
     if (epoch > entry.producerEpoch) return checkFirst(producerId, epoch, first)
     const last = lastSequenceAt(bytes, at)
     for (const original of entry.batches) {
-      // kafkajs reuses sequences after a failed send: the next transaction's records would be acknowledged and dropped.
+      // Ignore batches from before the last marker. kafkajs reuses sequences after a failed send, so its next transaction's records
+      // would be mistaken for duplicates and dropped.
       if (isBeforeMarker(entry, original)) continue
       if (original.firstSequence === first && original.lastSequence === last) {
         return { kind: 'duplicate', original }
@@ -191,7 +192,7 @@ export class ProducerState {
     if (!isTransactional && recordCountAt(bytes, at) > 0) {
       this.ledger.addRecords(nextOffsetAt(bytes, at))
     }
-    // An id beyond 2^53 comes from a copied batch. Produce refuses such ids, so no sequence is ever compared with this one.
+    // Skip batches without a producer id, and ids above 2^53. Those occur only in restored or linked batches, because Produce rejects them.
     if (producerId < 0 || producerId > Number.MAX_SAFE_INTEGER) return
     const producerEpoch = producerEpochAt(bytes, at)
     const isControl = isControlAt(bytes, at)
@@ -222,7 +223,7 @@ export class ProducerState {
       this.ledger.addBatch({ producerId, producerEpoch, firstOffset, lastOffset, startedMs: nowMs })
     }
     const firstSequence = baseSequenceAt(bytes, at)
-    // The batches of a coordinator have no sequence.
+    // Batches written by a coordinator have no sequence, so there is nothing to cache.
     if (firstSequence < 0) return
     if (entry.batches.length === BATCHES_PER_PRODUCER) this.#forgetOldest(entry)
     const batch = {
@@ -251,7 +252,7 @@ export class ProducerState {
   }
 
   restore(entry: ProducerEntry): void {
-    // Earlier versions kept the rounded ids of copied batches.
+    // Skip ids above 2^53, which snapshots from earlier versions may contain in rounded form.
     if (!Number.isSafeInteger(entry.producerId)) return
     this.#entries.set(entry.producerId, entry)
   }

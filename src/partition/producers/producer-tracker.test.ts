@@ -360,7 +360,6 @@ test('the log start moves once the disk has space again, even without appends', 
   const save = snapshots.save.bind(snapshots)
   let isFull = true
   snapshots.save = (position, bytes) => (isFull ? Promise.resolve(false) : save(position, bytes))
-  // Like retention, which continues with the next partition only when this is done.
   let isMoved = false
   void log.advanceLogStart(asOffset(2)).then(() => (isMoved = true))
   const turns = async (): Promise<void> => {
@@ -369,7 +368,6 @@ test('the log start moves once the disk has space again, even without appends', 
   await turns()
   assert.ok(!isMoved)
   isFull = false
-  // Housekeeping calls this periodically.
   partition.producers.snapshotIfIdle()
   await turns()
   assert.ok(isMoved)

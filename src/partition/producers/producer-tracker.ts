@@ -1,10 +1,10 @@
 // Keeps a partition's producer state in sync with its log. Every appended or replicated batch is applied at once. After a truncation
-// or restart, the state is rebuilt from the newest valid snapshot and the batch headers after it. Until it is loaded, the partition
-// rejects batches with a producer id and has no last stable offset.
+// or restart, the state is rebuilt from the newest valid snapshot and the batch headers after it. Until the state is loaded, the
+// partition rejects batches with a producer id and has no last stable offset.
 //
-// Invariant: once the log start has moved, a snapshot (possibly empty) exists for a committed position at or above it, because the
-// records below are gone from every log. A replica that is installed from the leader gets the leader's snapshot (law R10), which may
-// be ahead of its log.
+// Invariant: once the log start has moved, a snapshot (possibly empty) exists for a committed position at or above the log start,
+// because no replica can replay the deleted records. A replica that is rebuilt from the leader gets the leader's snapshot (law R10),
+// which may be ahead of the replica's log.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -21,12 +21,12 @@ import { ProducerState } from './producer-state.ts'
 import { readOrSkip, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
-/** A restart replays at most about this much per partition. */
+/** A snapshot is saved after this many appended bytes, which limits how much a restart has to replay. */
 const SNAPSHOT_BYTES = 16 * 1024 * 1024
 const SNAPSHOT_BATCHES = 10_000
 /** The snapshot threshold for an idle partition. */
 const IDLE_SNAPSHOT_BYTES = 1024 * 1024
-/** At close, less than this is not worth a file. */
+/** On close, a snapshot is saved only if at least this many bytes were appended since the last one. */
 const CLOSE_SNAPSHOT_BYTES = 256 * 1024
 /** The minimum delay before a failed rebuild is retried on demand. */
 const REBUILD_RETRY_MS = 1_000
@@ -50,7 +50,7 @@ export class ProducerTracker {
   /** Monotonic time at which the state finished loading. */
   #loadedSinceMs = 0
   #closed = false
-  /** A durable snapshot that can never be truncated covers the log below this offset. */
+  /** The offset of the newest snapshot that is known to be durable and committed. */
   #snapshotCoversTo: Offset = asOffset(0)
   /** Monotonic time at which the last rebuild failed. */
   #failedAtMs: number | undefined
@@ -60,7 +60,10 @@ export class ProducerTracker {
   /** The rebuild generation, so that a rebuild superseded by a truncation stops. */
   #rebuild = 0
   #rebuilding: Promise<void> = Promise.resolve()
-  /** Set if the only state for the records below the log start is a snapshot at this position, which the log has not reached yet. */
+  /**
+   * The position of a snapshot that is ahead of the log. Loading waits for the log to reach it, since no other snapshot covers
+   * deleted records.
+   */
   #awaited: Position | undefined
   #bytesSinceSnapshot = 0
   #batchesSinceSnapshot = 0
@@ -126,7 +129,7 @@ export class ProducerTracker {
   }
 
   onAppended(batches: Uint8Array): void {
-    // A rebuild reads up to the log end, so it also picks up these batches.
+    // While the state is not loaded, skip these batches: the rebuild reads up to the log end and so applies them later.
     if (!this.#isLoaded) return this.#checkAwaitedSnapshot()
     const nowMs = this.#nowMs()
     for (let at = 0; at < batches.length; at = batchEnd(batches, at)) {
@@ -142,7 +145,7 @@ export class ProducerTracker {
   }
 
   onTruncated(to: Position): void {
-    // No rebuild is needed if the truncation removed only an epoch start and no applied batch.
+    // No rebuild is needed if the truncation removed no batch that the state has applied.
     if (this.#isLoaded && this.#next <= to.offset && to.epoch !== NO_EPOCH) return
     if (this.#isLoaded) this.judge.markTruncatedMissing(to.offset)
     this.#startRebuild()
@@ -153,7 +156,7 @@ export class ProducerTracker {
    * even after a kill.
    */
   snapshotIfIdle(): void {
-    // A log start move may be waiting for disk space, and without appends nothing else would wake it.
+    // Wake callers that wait to save a snapshot before moving the log start. Disk space may be free now, and no append would wake them.
     this.#wake()
     const bytes = this.#bytesSinceSnapshot
     const resting = bytes === this.#bytesWhenChecked
@@ -182,15 +185,15 @@ export class ProducerTracker {
   }
 
   /**
-   * Every replica needs its own snapshot before its log start moves, whoever moves it (law R10). Returns undefined if there is one
-   * already. Otherwise resolves, without a time limit, once there is one or none can be made.
+   * Delays moving the log start to `offset` until this replica has a producer snapshot that covers the deleted records (law R10).
+   * Returns undefined if it already has one; otherwise a promise that resolves once one exists or none can be made.
    */
   beforeLogStart(offset: Offset): Promise<void> | undefined {
     if (offset <= this.#snapshotCoversTo) return undefined
     return this.#ensureSnapshotWhenCommitted(offset)
   }
 
-  /** Called when a follower must be installed and no snapshot could be read. One is saved if this replica's state is loaded. */
+  /** Called when a follower needs this leader's snapshot and none could be read. Saves a new one if the producer state is loaded. */
   snapshotWanted(): boolean {
     if (this.#isLoaded) this.#saveSnapshotLater()
     return true
@@ -232,7 +235,7 @@ export class ProducerTracker {
     const rebuild = this.#rebuild
     let found = await this.#snapshots.committed(offset)
     if (found === undefined && this.#isLoaded && (await this.#saveCommitted())) {
-      // Look again, because a later snapshot, which could still be truncated, may have been written instead.
+      // Look the snapshot up again, because the store may have written a later, still uncommitted one instead.
       found = await this.#snapshots.committed(offset)
     }
     if (found === undefined || rebuild !== this.#rebuild) return false
@@ -241,8 +244,8 @@ export class ProducerTracker {
   }
 
   /**
-   * Snapshots the state at the high watermark, because the log end may not commit until followers free disk space by deleting
-   * records. If the committed part is unreadable, snapshots the log end instead, which becomes valid once committed.
+   * Saves a snapshot at the high watermark rather than the log end, which may never commit while followers' disks are full. If the
+   * committed records are unreadable, falls back to the log end; that snapshot becomes valid once committed.
    */
   async #saveCommitted(): Promise<boolean> {
     const to = this.#log.highWatermark
@@ -253,7 +256,10 @@ export class ProducerTracker {
     return this.#isLoaded && this.#saveSnapshot()
   }
 
-  /** True if the log start may move without loaded state: an awaited snapshot covers it, or no other replica could repair this log. */
+  /**
+   * True if the log start may move although the state is not loaded: a snapshot ahead of the log exists, or no other replica could
+   * repair it.
+   */
   get #coversWithoutState(): boolean {
     if (this.#isLoaded) return false
     return this.#awaited !== undefined || this.#log.isSoleVoter
@@ -345,7 +351,7 @@ export class ProducerTracker {
       if (rebuild !== this.#rebuild) return
       next = after
     }
-    // Compaction may have removed a marker during the replay.
+    // Start over if compaction removed tombstones or markers meanwhile, because the replay may have missed a marker.
     if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.#replay(rebuild)
     this.#finish()
   }

@@ -93,7 +93,8 @@ export class SequenceValidator {
   onBatchAppended(batches: Uint8Array, at: number, nowMs: number): void {
     if (this.#missing.size === 0) return
     if (!isControlAt(batches, at)) return this.#missing.markAppended(batches, at, nowMs)
-    // Missing batches of an ended transaction will never arrive. A marker that started a new epoch ended only earlier epochs.
+    // A marker ends the wait for its transaction's missing batches. If it bumped the producer epoch, batches of the new epoch are
+    // still awaited.
     const producerId = producerIdAt(batches, at)
     const epoch = producerEpochAt(batches, at)
     const entry = this.#options.state.get(producerId)

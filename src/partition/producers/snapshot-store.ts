@@ -19,7 +19,7 @@ export type ProducerSnapshotLookup =
   | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
   | { readonly kind: 'awaited'; readonly at: Position }
   | { readonly kind: 'damaged' }
-  /** Nothing lies below the local log start, or an older version moved it without a snapshot because there were no producers. */
+  /** No snapshot exists or is needed: no local records were deleted, or an older version deleted them while there were no producers. */
   | { readonly kind: 'none' }
 
 const READ_BYTES = 4 * 1024 * 1024
@@ -52,7 +52,7 @@ export class ProducerSnapshots {
     return first === undefined || this.#log.localStart === 0 ? { kind: 'none' } : { kind: 'awaited', at: first }
   }
 
-  /** Fills an empty state from the snapshot at `offset`. Its times come from another process, whose clock may have been ahead. */
+  /** Fills an empty state from the snapshot at `offset`. Times are capped at `nowMs`, because the writer's clock may have been ahead. */
   restore(state: ProducerState, image: ProducerImage, offset: Offset, nowMs: number): void {
     for (const entry of image.entries) {
       state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
@@ -60,7 +60,7 @@ export class ProducerSnapshots {
     const ledger = image.ledger ?? emptyLedger(offset)
     const open = ledger.open.map((one) => ({ ...one, startedMs: Math.min(one.startedMs, nowMs) }))
     state.ledger.restore({ ...ledger, open })
-    // Compaction stops at the last stable offset, so these transactions have ended, but a replay may never see their markers.
+    // Compaction has passed this snapshot, so its open transactions have ended. End them here, because their markers may have been removed.
     if (offset < this.#log.tombstonesRemovedBelow) state.ledger.endAll(offset)
   }
 
@@ -70,19 +70,19 @@ export class ProducerSnapshots {
     if (found === undefined || found.at.offset < offset) return undefined
     if (decodeProducerSnapshot(found.bytes) === undefined) return undefined
     const isKnown = this.#durable !== undefined && comparePositions(this.#durable, found.at) === 0
-    // Write it again, because the process that wrote it may have died before its directory entry was durable.
+    // Rewrite a snapshot that this process did not write, because its writer may have died before the directory entry was durable.
     return isKnown || (await this.#write(found.at, found.bytes)) ? found.at.offset : undefined
   }
 
   /** Saves `state`, which covers the log up to `end`. Returns false if the disk is full. */
   save(end: Offset, state: ProducerState): Promise<boolean> {
     const { epochs, logEnd } = this.#log
-    // Use the last record's epoch, because an epoch that starts exactly at `end` may still be uncommitted when the records are.
+    // Use the last record's epoch. A new epoch that starts exactly at `end` may be uncommitted even though the records are committed.
     const at = end === 0 ? logEnd : { epoch: epochs.epochAt(asOffset(end - 1)), offset: end }
     return this.#write(at, encodeProducerSnapshot(state, this.#formatLevel()))
   }
 
-  /** The store may write a later snapshot instead, which still makes the directory entries of all existing ones durable. */
+  /** Writes a snapshot. The store may write a later one instead, but in either case all existing snapshots become durable. */
   async #write(at: Position, bytes: Uint8Array): Promise<boolean> {
     const isDurable = await this.#log.snapshots.save(at, bytes)
     if (isDurable) this.#durable = at
@@ -110,7 +110,7 @@ export class ProducerSnapshots {
       if (error instanceof StoreError) return undefined
       throw error
     }
-    // Compaction may have removed a marker during the replay.
+    // Start over if compaction removed tombstones or markers meanwhile, because the replay may have missed a marker.
     if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, nowMs)
     state.ledger.markCommitted(end)
     return state

@@ -84,7 +84,6 @@ test('records without a timestamp expire once their segment has been seen for lo
   assert.equal(await retained(0, ended, segment(10, 15, -1)), undefined)
   assert.equal(await retained(1000, ended, segment(10, 20, -1)), undefined)
   assert.equal(await retained(1001, ended, segment(10, 20, -1)), 10)
-  // The last segment has grown since.
   assert.equal(await retained(2000, segment(10, 20, -1)), undefined)
   assert.equal(await retained(2001, segment(10, 20, -1)), 20)
 })

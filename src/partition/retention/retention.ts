@@ -73,8 +73,8 @@ export class RetentionWalk {
     const isTimed = segment.maxTimestampMs >= 0
     const ageMs = isTimed ? nowMs - segment.maxTimestampMs : (untimedAgeMs?.(segment) ?? 0)
     const tooOld = retentionMs >= 0 && ageMs > retentionMs
-    // A segment that compaction emptied is deleted with the next one. Records that never had a timestamp are not, because the next
-    // segment may be a backfill whose timestamps say nothing about when these were written.
+    // A segment that compaction emptied has no timestamp, and is deleted together with the next one. A segment whose records never
+    // had timestamps is not, because old timestamps in the next segment (a backfill) do not show that these records are old.
     const asNext = retentionMs >= 0 && !isTimed && segment.firstTimestampMs !== -1
     if (segment.endOffset > upTo || (!tooLarge && !tooOld && !asNext)) {
       this.#stopped = true

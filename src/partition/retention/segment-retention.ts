@@ -33,7 +33,7 @@ export class SegmentRetention {
   readonly #future: FutureTimestampClamp
   /** Tracks the segments without timestamps in tiered storage. */
   readonly #untimedTiered: UntimedSegments
-  /** Caches the first tiered segment while the tier's start is unchanged. Usually it alone shows that nothing has expired. */
+  /** Caches the oldest tiered segment. If that one has not expired, nothing has, and the object store need not be queried. */
   #first: { readonly start: Offset; readonly segment: SegmentInfo } | undefined
 
   constructor(log: Replica, clock: Clock, older: RemoteLog | undefined) {
@@ -59,8 +59,8 @@ export class SegmentRetention {
   }
 
   /**
-   * Whether the active segment is all that is left on disk and is past `local.retention.*`. Only closed segments are uploaded, so Kafka
-   * rolls it then. While older ones wait for their upload it stays open, or an outage of the store would leave many small segments.
+   * Whether to roll the active segment so that it can be uploaded, as Kafka does once it is past `local.retention.*`. It must be the
+   * only local segment, or an object store outage would produce many small ones.
    */
   isRollDue(config: LocalLimits): boolean {
     if (!isCopied(config)) return false
@@ -71,7 +71,7 @@ export class SegmentRetention {
 
   #pastLocalRetention(config: LocalLimits, upTo: Offset | undefined): Offset | undefined {
     if (!isCopied(config)) return undefined
-    // Runs even before the first upload, so that age counts from the write.
+    // Call `clamped` before the early return, so that it records when segments were written even if none is uploaded yet.
     const segments = this.#future.clamped(this.#log.segments())
     if (upTo === undefined) return undefined
     const limits = localRetentionOf(config)
@@ -89,7 +89,7 @@ export class SegmentRetention {
   /** The end of tiered storage. A new replica may skip the records below it (KIP-1023). */
   remoteEnd(config: LocalLimits): Offset | undefined {
     const end = isCopied(config) ? this.#tieredEnd() : undefined
-    // A new leader's high watermark may lag, and a replica must not be installed at an offset between two tiered objects.
+    // Return undefined if a lagging high watermark capped `end`, because a new replica may start only at the true end of tiered storage.
     return end === this.#remoteLog?.state?.end.offset ? end : undefined
   }
 
@@ -102,9 +102,9 @@ export class SegmentRetention {
   }
 
   /**
-   * How far local segments may be deleted, after reads from the object store have confirmed their copies. `wanted` is `localRetentionEnd`
-   * or `diskFullReleaseEnd`, and is called again after the reads, since the log and its configs may have changed. Undefined if nothing may
-   * be deleted.
+   * Returns the offset up to which local segments may be deleted, after verifying their copies in the object store; undefined if none
+   * may. `wanted` gives the desired offset, and is called again after the verification because the log or its configs may have
+   * changed.
    */
   async verified(wanted: () => Offset | undefined): Promise<Offset | undefined> {
     const asked = wanted()
@@ -143,7 +143,7 @@ export class SegmentRetention {
     if (rules.retentionMs < 0 && rules.retentionBytes < 0) return undefined
     if (localStart <= logStart) return logStartAfterRetention({ ...rules, segments, logStart, highWatermark })
     const state = this.#remoteLog?.state
-    // Wait until the metadata locates the records below the local log start, or the leader has removed lost records from the tier.
+    // Delete nothing while the tiered state is unknown, or while it still contains records that the log lost in an accepted data loss.
     if (state === undefined || !this.#tierMatchesLog(state)) return undefined
     const own = segments.flatMap((segment) => beyond(segment, state.end.offset))
     const bytes = state.bytes + bytesOfSegments(own)
@@ -197,7 +197,7 @@ export class SegmentRetention {
 
 const isCopied = (config: LocalLimits): boolean => config['remote.storage.enable'] && !config['remote.log.copy.disable']
 
-/** The segment, unless it is fully tiered. As in Kafka, one that starts in the tier counts 0 local bytes, so that none counts twice. */
+/** Returns the segment unless it is fully tiered. A partly tiered one counts as 0 bytes, as in Kafka, so that no data is counted twice. */
 function beyond(segment: SegmentInfo, tierEnd: Offset): readonly SegmentInfo[] {
   if (segment.endOffset <= tierEnd) return []
   return segment.baseOffset >= tierEnd ? [segment] : [{ ...segment, bytes: 0 }]

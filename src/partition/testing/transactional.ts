@@ -18,7 +18,7 @@ export const dataBatch = (producerId: number, value: string, baseSequence = 0, p
 export const markerBatch = (producerId: number, committed: boolean, producerEpoch = 0) =>
   buildMarker({ producerId, producerEpoch, committed, coordinatorEpoch: 1 }, NOW_MS)
 
-/** Begins a join of producer 1, which the coordinator grants at `offset` of its log. */
+/** Simulates adding the partition to producer 1's transaction, recorded at `offset` of the coordinator's log. */
 export function joinAt(partition: Partition, offset: number, producerEpoch = 0): TransactionJoinOutcome {
   const guard = partition.transactions.beginJoin({ producerId: 1, producerEpoch })
   assert.ok(guard !== undefined)
@@ -30,7 +30,7 @@ export function sendBatch(partition: Partition, batch: Uint8Array, join?: Transa
   return result.kind === 'refused' ? result.error : ErrorCode.NONE
 }
 
-/** A version 1 commit of producer 1, decided at `offset` of the coordinator's log. */
+/** Writes a commit marker (transaction version 1) for producer 1, as decided at `offset` of the coordinator's log. */
 export function endAt(partition: Partition, offset: number, other: Partial<TransactionMarker> = {}) {
   return partition.transactions.writeMarker({
     producerId: 1,

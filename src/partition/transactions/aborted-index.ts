@@ -1,7 +1,9 @@
 // Keeps a replica's list of aborted transactions up to date with its log (decision 0037). The list depends only on the local batches.
-// It is maintained separately from the producer state, which after an install starts at a snapshot above the first batch.
+// It is separate from the producer state, because a replica rebuilt from the leader loads that state from a snapshot and skips
+// earlier batches.
 //
-// Invariant: while loaded, every aborted transaction with a batch between the local log start and the log end is listed.
+// Invariant: while the list is loaded, it contains every aborted transaction with a batch between the local log start and the log
+// end.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
@@ -21,7 +23,7 @@ import { readOrSkip } from '../producers/snapshot-store.ts'
 import { type AbortedCheckpoint, decodeAbortedCheckpoint, encodeAbortedCheckpoint } from './aborted-checkpoint.ts'
 import { AbortedList, type AbortedListImage } from './aborted-list.ts'
 
-/** A restart scans at most about this much of a log that has transactions. */
+/** A checkpoint is saved after this many appended bytes, which limits how much a restart has to scan. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024
 const CHECKPOINT_BATCHES = 20_000
 /** For an idle or closing partition, fewer new bytes than this are not worth a checkpoint. */
@@ -110,7 +112,7 @@ export class AbortedIndex {
     const found = list.search(from, to)
     if (!(found instanceof Promise)) return found
     return found.catch((error: unknown) => {
-      // The log start may have passed the file, which is then deleted.
+      // If the log start has passed the file, it was deleted rather than damaged, so throw the range error instead of rebuilding.
       this.#checkCovers(list, from, to)
       this.#options.logger.warn('the aborted index is rebuilt', { error: stackOfError(error) })
       void this.#log.txnIndex.discard()
@@ -120,7 +122,7 @@ export class AbortedIndex {
   }
 
   onAppended(batches: Uint8Array): void {
-    // A load reads up to the log end, so it finds what arrives meanwhile.
+    // Ignore batches until the index is loaded. A load reads up to the log end, so it picks them up.
     if (this.#status === 'loaded') this.#observe(batches)
   }
 
@@ -143,7 +145,7 @@ export class AbortedIndex {
       while ((kept[next] ?? Infinity) < base) next++
       return lastMarker < end && (kept[next] ?? Infinity) > lastMarker
     })
-    // Save even if no file was dropped, because a checkpoint below a removed marker is unusable.
+    // Save a checkpoint even if no file was dropped, because compaction may have removed a marker that the old checkpoint relies on.
     this.#isSaveDue = true
     this.#save()
   }
@@ -218,7 +220,7 @@ export class AbortedIndex {
     this.#next = checkpoint?.at.offset ?? asOffset(0)
     if (checkpoint === undefined) this.#skipIfNoLocalMarker()
     while (this.#next < log.logEnd.offset) {
-      // The markers of open transactions may have been deleted with the records below the local log start.
+      // If the scan skips deleted records, forget the open transactions, because their markers may have been among those records.
       if (this.#next < log.localStart) this.#open.clear()
       const from = asOffset(Math.max(this.#next, log.localStart))
       const read = await readOrSkip(log, from, log.logEnd.offset)
@@ -250,7 +252,8 @@ export class AbortedIndex {
     if (checkpoint === undefined) return undefined
     const { at, open, files } = checkpoint
     if (!log.epochs.holds(at, log.logEnd.offset) || at.offset < log.localStart) return undefined
-    // A scan from this checkpoint could miss a removed marker, and merge that producer's next transaction into the open one.
+    // Reject the checkpoint if compaction may have removed an open transaction's marker. The scan would merge it with the producer's
+    // next one.
     if (open.size > 0 && at.offset < log.tombstonesRemovedBelow) return undefined
     return (await list.restore(files)) ? checkpoint : undefined
   }
@@ -269,7 +272,7 @@ export class AbortedIndex {
   }
 
   #observeTransactional(batches: Uint8Array, at: number): void {
-    // Without a first checkpoint, a restart would scan the whole log.
+    // Schedule a checkpoint at the first transaction, because without one a restart would scan the whole log.
     this.#isSaveDue ||= !this.#isUsed
     this.#isUsed = true
     const producerId = header.producerIdAt(batches, at)
@@ -287,7 +290,7 @@ export class AbortedIndex {
     this.#list.add({ producerId, firstOffset, lastOffset: offset, lastStableOffset })
   }
 
-  /** Only committed entries are written, so no truncation invalidates a file. */
+  /** Saves a checkpoint if one is due. The write waits until its position is committed, so that no truncation can invalidate the files. */
   #save(): void {
     const log = this.#log
     if (this.#isSaving) return

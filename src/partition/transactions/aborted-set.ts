@@ -10,7 +10,7 @@ export class AbortedSet {
     this.#byProducer = Map.groupBy(aborted, ({ producerId }) => producerId)
   }
 
-  /** The aborted transaction whose records the batch at `at` holds, or held. */
+  /** Returns the aborted transaction that the data batch at `at` belongs to, if any. */
   of(bytes: Uint8Array, at: number): AbortedRange | undefined {
     if (!header.isTransactionalAt(bytes, at) || header.isControlAt(bytes, at)) return undefined
     const offset = header.baseOffsetAt(bytes, at)

@@ -48,7 +48,7 @@ export class TransactionCleaner {
     return this.#transactions.isRemembered(producerId, header.baseOffsetAt(bytes, at))
   }
 
-  /** Call for each marker during the key scan. The last marker is retained, so that a reader at the log end has a batch to reach. */
+  /** Call for each marker during the key scan. The last marker is never removed, so that consumers can advance to the log end. */
   noteMarker(offset: Offset): void {
     this.#lastMarkerOffset = offset
   }

@@ -32,8 +32,8 @@ export class TransactionLedger {
   /** By producer id, ascending by first offset. */
   readonly #open = new Map<number, OpenTransaction>()
   /**
-   * Transactions whose marker may be uncommitted, ascending in both offsets. One nested in a later one never decides the LSO and is
-   * omitted.
+   * Transactions whose marker may be uncommitted, ascending in both offsets. A transaction that lies entirely within another is
+   * omitted, because it can never determine the LSO.
    */
   #ending: EndingTransaction[] = []
   #lastMarkerOffset = NO_MARKER
@@ -112,7 +112,10 @@ export class TransactionLedger {
     this.#ending.push({ firstOffset, markerOffset })
   }
 
-  /** Ends all open transactions. For those known to have ended at or after `offset`, whose markers compaction may have removed. */
+  /**
+   * Ends all open transactions without markers. Use this when they ended at or after `offset` but compaction may have removed the
+   * markers.
+   */
   endAll(offset: Offset): void {
     for (const { lastOffset } of this.#open.values()) {
       this.addRecords(asOffset(lastOffset + 1))

@@ -1,6 +1,7 @@
 // The partition leader's side of transactions: which batch may begin one, and which marker may end one. The epoch rules are those of
-// Kafka's `ProducerAppendInfo`. Transaction version 1 keeps one producer epoch over many transactions, so joins and markers are also
-// ordered by their positions in the coordinator's log. Those positions are known only for the current leader epoch.
+// Kafka's `ProducerAppendInfo`. A "join" is the coordinator's confirmation that this partition is in a transaction. Transaction
+// version 1 keeps one producer epoch over many transactions, so joins and markers are also ordered by their positions in the
+// coordinator's log. Those positions are known only for the current leader epoch.
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -31,17 +32,20 @@ import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import type { OpenTransaction } from './ledger.ts'
 
 const PRODUCER_EPOCH_MAX = 0x7fff
-/** The position for a marker that no coordinator decided, which invalidates every in-flight join. */
+/**
+ * The position for abort markers that this partition writes itself. It sorts last, so in-flight coordinator confirmations become
+ * invalid.
+ */
 const AFTER_ALL_JOINS: CoordinatorPosition = { coordinatorEpoch: Infinity, offset: Infinity }
 /** Entries of expired producers are swept once the map exceeds twice the number of producers by this many. */
 const SWEEP_SLACK = 64
 
 export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${Level.TRANSACTIONS}; run "chronik cluster upgrade"`
 
-/** What this leader has seen of one producer: its latest join, and the markers since. */
+/** For one producer, the coordinator log position at which this partition was last added to a transaction, and the markers since then. */
 interface ProducerOrder {
   readonly join: CoordinatorPosition | undefined
-  /** The highest position among those markers, and the log offset of the last of them. */
+  /** The highest coordinator log position among those markers, and the partition offset of the last marker. */
   readonly marker: { readonly position: CoordinatorPosition; readonly offset: Offset } | undefined
 }
 
@@ -124,7 +128,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     if (unavailable !== ErrorCode.NONE) return unavailable
     const obsolete = this.#obsolete(marker)
     if (obsolete === ErrorCode.NONE) return this.#writeOnce(marker)
-    // The coordinator abandons the marker on this error, so the state that causes the error must be committed first.
+    // Wait for the log to commit before reporting the marker as obsolete, because the coordinator then stops retrying it.
     const error = commitErrorCode(await this.#log.whenCommitted(this.#log.logEnd))
     return error === ErrorCode.NONE ? obsolete : error
   }
@@ -157,12 +161,15 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     if (notLeader !== ErrorCode.NONE) return notLeader
     if (!this.#producers.isLoaded) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     this.#options.forgetCopiedProducers()
-    // A marker would take an offset that the restore or the link needs.
+    // Block transactions during a restore or link, because a marker would take an offset that a copied batch needs.
     const isBlocked = !this.isEnabled || this.#options.isReadOnly()
     return isBlocked ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE
   }
 
-  /** The marker of the producer's previous transaction often arrives while a join waits, and does not invalidate it. */
+  /**
+   * Whether the coordinator's confirmation still applies to this batch. A marker that arrived in the meantime invalidates it, unless
+   * that marker belongs to the producer's previous transaction.
+   */
   #isValid({ guard, position }: VerifiedJoin, producer: ProducerAtEpoch): boolean {
     const isOfBatch = guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
     if (!isOfBatch || guard.leaderEpoch !== this.#log.role.epoch) return false
@@ -178,7 +185,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const entry = state.get(producerId)
     if (entry === undefined) return ErrorCode.NONE
     if (producerEpoch < entry.producerEpoch) return ErrorCode.INVALID_PRODUCER_EPOCH
-    // In version 2, a transaction that is open in the marker's own epoch is already the next one.
+    // In transaction version 2 the marker carries the bumped epoch, so a transaction that is open in that epoch is the next one.
     const isNextOpen =
       marker.transactionVersion === 2 &&
       producerEpoch < PRODUCER_EPOCH_MAX &&
@@ -192,8 +199,8 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /**
-   * Deduplicates marker retries. A coordinator retries every few seconds while the log cannot commit, and each copy would use up disk
-   * reserve.
+   * Appends the marker unless it is a retry of the last one. The coordinator retries every few seconds while the log cannot commit,
+   * and each duplicate would use up reserved disk space.
    */
   async #writeOnce(marker: TransactionMarker): Promise<ErrorCode> {
     const { producerId, position } = marker
@@ -209,15 +216,15 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /**
-   * A restore may have left a transaction open under this producer's retired id. The next restore would give both the same id, so that
-   * transaction must end before this producer's first batch or marker: otherwise either one's marker would decide both.
+   * Aborts a restored transaction that is still open under this producer's retired id. A later backup and restore would map both ids
+   * to the same one, and a single marker would then decide both transactions.
    */
   #abortRestored(producerId: number): TransactionalRefusal | undefined {
     const { ledger } = this.#producers.state
     return this.#abortSuperseded(ledger.openOf(producerId + RETIRED_PRODUCER_IDS_FROM))
   }
 
-  /** The producer has moved on, so no coordinator holds this transaction. The new one must not adopt its records. */
+  /** Aborts a transaction that its producer has abandoned, so that its records do not become part of the producer's next transaction. */
   #abortSuperseded(open: Readonly<OpenTransaction> | undefined): TransactionalRefusal | undefined {
     if (open === undefined) return undefined
     const { producerId, producerEpoch, firstOffset } = open

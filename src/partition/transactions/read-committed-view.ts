@@ -37,15 +37,15 @@ export class ReadCommittedView {
   }
 
   /**
-   * Where `read_committed` consumers stop, normally the last stable offset. A partition's only replica cannot be repaired, so if
-   * damage keeps it from loading and no transaction precedes the damage, they read up to the high watermark. `abortedOf` then rejects
-   * every transactional batch, so no consumer reads past one.
+   * Where `read_committed` consumers stop, normally the last stable offset. If damage keeps a partition's only replica from loading
+   * its state, and no transaction precedes the damage, this is the high watermark instead. That is safe because `abortedOf` then
+   * rejects every transactional batch.
    */
   get readableEnd(): Offset | undefined {
     const end = this.lastStableOffset
     const { log, producers, index } = this.#options
     if (end !== undefined) {
-      // A follower may lack the marker of a transaction that the producer state knows to have ended.
+      // On a follower, also stop at the first transaction without a local marker, because its producer snapshot may be ahead of its log.
       const open = log.role.kind === 'leader' ? undefined : index.firstOpenOffset
       return open !== undefined && open < end ? open : end
     }
@@ -94,7 +94,10 @@ export class ReadCommittedView {
     return abortedInChunks(aborted, chunks)
   }
 
-  /** A replica that lost its snapshots has replayed only its local batches, so its state says nothing about tiered ones. */
+  /**
+   * True if no transaction can exist at or after `from`. Never true for tiered offsets, which a replica without snapshots has not
+   * replayed.
+   */
   #hasNoTransactionsFrom(from: Offset): boolean {
     const { log, older } = this.#options
     return this.#hasNoTransactions && (older === undefined || from >= log.localStart)
@@ -106,8 +109,8 @@ export class ReadCommittedView {
   }
 
   /**
-   * Merges the tiered and local lists. A transaction that spans the boundary is in both, and only the tiered entry surely has its
-   * start.
+   * Merges the tiered and local lists. For a transaction that is in both, the tiered entry wins, because only it surely has the first
+   * offset.
    */
   async #acrossBorder(
     older: RemoteLog,

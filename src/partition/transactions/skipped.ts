@@ -9,7 +9,7 @@ export function countSkipped(partition: Partition, from: number, readCommitted: 
   const { log, producers } = partition
   const end = log.highWatermark
   if (readCommitted) return partition.countUndelivered(asOffset(from), end)
-  // To this reader every offset is stable, nothing is aborted, and records may reach to the end.
+  // A `read_uncommitted` reader skips only markers, so count as if every offset were stable and no transaction were aborted.
   const stable = { lastStableOffset: end, abortedIn: () => [] }
   const ledger = { isUnused: producers.state.ledger.isUnused, recordsEnd: end }
   return countUndelivered({ log, stable, ledger }, asOffset(from), end)

@@ -30,7 +30,7 @@ export async function countUndelivered(of: UndeliveredCountSource, from: Offset,
   try {
     return trailing + (await countByReading(of, from, recordsEnd))
   } catch (error) {
-    // The reported lag is then an upper bound, as for a large range.
+    // If the read fails, count only the trailing offsets. The reported lag may then be too high, as it may for a large range.
     if (error instanceof StoreError) return trailing
     throw error
   }

@@ -9,7 +9,10 @@ import { GROUP, OnePeer, PEER } from './testing/one-peer.ts'
 const OTHER = asLogId('orders-1')
 const epoch = asLeaderEpoch
 
-/** A heartbeat in a new session that objects to both claims of this node, and carries two claims and a status of its own. */
+/**
+ * A heartbeat that triggers many handlers: it starts a new session, rejects both leadership claims of this node, and carries two
+ * claims and a status.
+ */
 const eventful: Partial<Heartbeat> = {
   session: 2,
   urgent: true,

@@ -60,7 +60,7 @@ export interface HeartbeatAck {
   readonly claims: number
   readonly objections: number
   readonly status: number
-  /** The receiver's latest ReadIndex round that the sender has seen. This frame acknowledges it. */
+  /** The latest ReadIndex round that the sender has seen from the receiver, and hereby acknowledges. */
   readonly round: number
 }
 
@@ -78,7 +78,10 @@ export interface Heartbeat {
   /** The sender's latest ReadIndex round. */
   readonly round: number
   readonly receipt: HeartbeatAck
-  /** The version of the sender's objections. Its acknowledgement of a round counts only once they are applied up to here. */
+  /**
+   * The current version of the sender's objection list. The receiver must apply the list up to this version before it counts the
+   * ReadIndex acknowledgement.
+   */
   readonly objectionsVersion: number
   readonly claims: ListDelta<LeaderClaimChange> | undefined
   readonly objections: ListDelta<ClaimObjectionChange> | undefined
@@ -340,7 +343,6 @@ class Reader {
     try {
       return this.#utf8.decode(bytes)
     } catch {
-      // Invalid UTF-8.
       throw new Malformed()
     }
   }

@@ -26,8 +26,9 @@ export interface LivenessHandlers {
   /** A peer knows a higher epoch of a group that this node claims to lead. Repeated every interval until the claim is withdrawn. */
   onHigherEpoch(group: LogId, epoch: LeaderEpoch, from: NodeId): void
   /**
-   * Returns this node's epoch of the group, never below one in which it has voted or acknowledged. Returns undefined if it cannot
-   * guarantee that: it is not a member, has not opened the group, or is suspect (law R5). It then counts towards no read quorum.
+   * Returns this node's epoch of the group, which is never below an epoch in which the node has voted or acknowledged entries.
+   * Returns undefined if that cannot be guaranteed: the node is not a member, has not opened the group, or may have lost data (law
+   * R5). The node then does not count towards a read quorum.
    */
   epochOf(group: LogId): LeaderEpoch | undefined
   /** Delivers what the peer passed to `setStatus`, and again after each reconnect. The handler may keep the bytes. */

@@ -16,13 +16,13 @@ const groups = ['a-0', 'b-0', 'c-0'].map(asLogId)
 interface Call {
   readonly group: LogId
   readonly epoch: LeaderEpoch
-  /** The nodes without a higher epoch at the time of the call. Epochs only rise, so no node can be added later. */
+  /** How many nodes had no higher epoch than the leader's when the read began. Epochs only rise, so this number cannot grow. */
   readonly below: number
-  /** The nodes that, at some moment since the call, had a trustworthy epoch that was not higher. */
+  /** The nodes that, at some time since the read began, had a reliable epoch no higher than the leader's. */
   readonly vouching: Set<TestNode>
 }
 
-/** The most naive driver: any node may claim any group in any epoch at or above its own. */
+/** A random schedule in which any node may claim to lead any group, in its current epoch or a higher one. */
 class Schedule {
   readonly world: LivenessTestCluster
   readonly calls = new Set<Call>()
@@ -114,7 +114,6 @@ class Schedule {
   know(node: TestNode, group: LogId, known: boolean): void {
     if (known) {
       node.unknown.delete(group)
-      // Catch up on what the node missed while it was down.
       if (this.world.sim.chance.chance(0.3)) {
         node.epochs.set(group, asLeaderEpoch(node.epochs.get(group)! + 1))
       }

@@ -9,7 +9,7 @@ const epoch = asLeaderEpoch
 const voters = (world: LivenessTestCluster): LivenessTestCluster['nodes'][number]['id'][] =>
   world.nodes.map(({ id }) => id)
 
-/** Law R8: node 2 may stay quiet as a follower of node 1. */
+/** Whether node 2 regards node 1 as a live leader, and so has no reason to start an election (law R8). */
 const supports = (world: LivenessTestCluster): boolean =>
   world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
@@ -132,7 +132,7 @@ test('ten thousand claims all arrive, in frames of bounded size', async () => {
   assert.ok(link.bytesMax <= HEARTBEAT_BYTES_MAX, `${link.bytesMax} bytes`)
   assert.ok(link.frames < 150, `${link.frames} frames`)
   assert.ok(world.link(2, 1).bytesMax <= HEARTBEAT_BYTES_MAX)
-  // Node 2 is a member of none of them, and says so.
+  // Node 2 is not a member of any of these groups, and reports that to node 1.
   const confirmed = world.node(1).liveness.confirm(ids[9_999]!, voterSetOf(voters(world)), epoch(7))
   await world.runFor(500)
   for (const id of ids) world.node(2).epochs.set(id, epoch(7))

@@ -32,7 +32,7 @@ import { VersionedList } from './versioned-list.ts'
  * size of the cluster. Silence is still counted in intervals, so failures are detected as quickly.
  */
 const FULL_RATE_PEERS_MAX = 4
-/** A peer that has not answered for more intervals than this gets every heartbeat again. */
+/** A peer that has been silent for more intervals than this gets a heartbeat in every interval again, even if it is idle. */
 const IDLE_UNANSWERED_MAX = 3
 
 const NO_CLAIMS: ReadonlyMap<LogId, PeerLeaderClaim> = new Map()
@@ -109,7 +109,7 @@ export class Liveness {
     for (const node of nodes) if (!this.#peers.has(node)) this.#peers.set(node, new LivePeer(node))
   }
 
-  /** Announces that this node leads the group in this epoch, which must be higher than that of its previous claim. */
+  /** Announces that this node leads the group in `epoch`, which must be higher than the epoch of its previous announcement. */
   claim(group: LogId, epoch: LeaderEpoch): void {
     const before = this.#claims.get(group)
     const bytes = Buffer.byteLength(group)
@@ -139,7 +139,10 @@ export class Liveness {
     if (own !== undefined && (epoch === undefined || epoch > own)) this.#rounds.fail(group)
   }
 
-  /** Called when the driver has opened the group. Redelivers any claims that arrived earlier, and implies `termChanged`. */
+  /**
+   * Called when the driver has opened the group. Calls `termChanged`, and redelivers the leadership claims that arrived for the group
+   * earlier.
+   */
   opened(group: LogId): void {
     this.termChanged(group)
     for (const { nodeId, pairing } of this.#peers.values()) {
@@ -162,7 +165,7 @@ export class Liveness {
    */
   confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean> {
     const claim = this.#claims.get(group)
-    // This node counts by the same test as the others.
+    // Like any other voter, this node supports the read only if its own epoch is known and not higher than `epoch`.
     const own = this.#options.handlers.epochOf(group)
     const stands = claim?.value === epoch && own !== undefined && own <= epoch
     if (this.#closed || !stands) return Promise.resolve(false)
@@ -200,7 +203,7 @@ export class Liveness {
     if (frame.toBoot !== this.#options.self.bootId) return
     if (!peer.received(frame)) return
     if (frame.session > peer.remoteSession) {
-      // The peer timed out and started a new session, so it has forgotten everything that it was sent.
+      // The peer timed out and started a new session, which discards all state that it had received from this node.
       if (peer.remoteSession !== 0) this.#fellSilent(peer)
       if (peer.boot !== frame.fromBoot) return
       peer.remoteSession = frame.session
@@ -216,7 +219,8 @@ export class Liveness {
   #applyFrame(peer: LivePeer, frame: Heartbeat): void {
     if (peer.answered(frame, this.#nowMs) && !peer.up) this.#wentUp(peer)
     const { pairing } = peer
-    // Ignore the frame until the peer is up in this pairing, because its claims are valid only while its failure would be detected.
+    // Ignore the frame's content until the peer is up. Before that, this node would not detect the peer's failure, and could keep
+    // stale leadership claims.
     if (!peer.up) return
     peer.confirmed(frame)
     this.#pruneClaims()
@@ -236,7 +240,7 @@ export class Liveness {
   #applyClaims(peer: LivePeer, news: ListDelta<LeaderClaimChange>): void {
     const { pairing } = peer
     const { handlers } = this.#options
-    // There is a gap. The next acknowledgement tells the peer where to resume.
+    // Skip a delta that leaves a gap. This node's next acknowledgement tells the peer from which version to resend.
     if (news.after > pairing.claimsTaken) return
     for (const { version, group, epoch } of news.entries) {
       if (version <= pairing.claimsTaken) continue
@@ -256,7 +260,10 @@ export class Liveness {
     pairing.claimsTaken = Math.max(pairing.claimsTaken, news.through)
   }
 
-  /** Updates this node's objection to the claim, such as a higher epoch. Returns true if there is a change to send. */
+  /**
+   * Recomputes whether this node rejects the peer's leadership claim, for example because it knows a higher epoch. Returns true if
+   * the peer must be sent a change.
+   */
   #updateObjection(peer: LivePeer, group: LogId, claim: PeerLeaderClaim): boolean {
     return peer.pairing.updateObjection(claim, this.#options.handlers.epochOf(group))
   }
@@ -291,7 +298,7 @@ export class Liveness {
   #wentUp(peer: LivePeer): void {
     peer.cameBack(this.#electionTimeoutMs, this.#nowMs)
     peer.up = true
-    // Send first, so that the peer sees this node as up before it receives anything that the handler sends.
+    // Send a heartbeat first, so that the peer sees this node as up before receiving any frame that `onPeerUp` sends.
     this.#send(peer, false)
     this.#options.env.log.info('node is up', { event: 'node', node: peer.nodeId })
     this.#options.handlers.onPeerUp(peer.nodeId)
@@ -303,7 +310,7 @@ export class Liveness {
     this.#options.handlers.onPeerDown(peer.nodeId, reason)
   }
 
-  /** Ends the pairing although the connection is still open. */
+  /** Marks a peer as down after a heartbeat timeout, although its connection is still open. */
   #fellSilent(peer: LivePeer): void {
     const wasUp = peer.up
     peer.fellSilent()
@@ -342,7 +349,10 @@ export class Liveness {
     this.#rounds.expire()
   }
 
-  /** Counts unanswered heartbeat intervals instead of elapsed time, because this process may have been paused. */
+  /**
+   * Whether the peer has timed out. Counts unanswered heartbeat intervals instead of elapsed time, so that a pause of this process is
+   * not blamed on the peer.
+   */
   #isSilent(peer: LivePeer): boolean {
     const timeoutMs = this.#electionTimeoutMs * peer.timeoutFactor(this.#nowMs)
     return peer.unanswered * this.#intervalMs >= timeoutMs
@@ -381,7 +391,10 @@ export class Liveness {
     for (const { pairing } of this.#peers.values()) pairing.forgetClaim(claim.version)
   }
 
-  /** Prunes the removals that all live peers have acknowledged. A peer that is down will restart with the full list. */
+  /**
+   * Forgets the withdrawn leadership claims that all live peers have acknowledged. A peer that is down does not need them, because it
+   * gets the full list when it returns.
+   */
   #pruneClaims(): void {
     let through = this.#claims.version
     for (const { up, pairing } of this.#peers.values()) {

@@ -7,7 +7,7 @@ import type { Heartbeat, HeartbeatAck } from './heartbeat.ts'
 import { LivePeer, type LocalHeartbeatState } from './peer.ts'
 import { VersionedList } from './versioned-list.ts'
 
-/** Node 1 with three changes of its claims, an objection to node 2's and a status. */
+/** Builds node 1's heartbeat state for peer 2: three changes to its leadership claims, one objection to a claim of node 2, and a status. */
 function pair(): { readonly peer: LivePeer; readonly own: LocalHeartbeatState; readonly next: () => Heartbeat } {
   const claims = new VersionedList<LogId, LeaderEpoch>()
   for (const name of ['a', 'b', 'c']) claims.set(asLogId(name), asLeaderEpoch(1))

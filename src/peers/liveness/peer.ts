@@ -41,28 +41,34 @@ class Pairing {
   // State received from the peer.
   readonly claims = new Map<LogId, PeerLeaderClaim>()
   claimsTaken = 0
-  /** The versions of this node's claims for which the peer does not count towards a quorum. */
+  /** The leadership claims of this node, by version, for which the peer does not count towards a read quorum. */
   readonly uncounted = new Set<number>()
-  /** The versions of this node's claims for which the peer knows a higher epoch, with that epoch. */
+  /** Maps the version of one of this node's leadership claims to the higher epoch that the peer has reported for that group. */
   readonly contested = new Map<number, LeaderEpoch>()
   objectionsTaken = 0
   statusTaken = 0
   /** The peer's latest ReadIndex round, which the next frame acknowledges. */
   roundSeen = 0
-  /** The peer's latest acknowledgement: the round, the claims version that it had applied, and its objections version at the time. */
+  /**
+   * The peer's latest acknowledgement: the ReadIndex round, and the versions of this node's claim list and of the peer's objection
+   * list at that time.
+   */
   answer = { round: 0, claims: 0, objections: 0 }
 
   // State sent to the peer. `sent` is at most one frame ahead of what the peer has acknowledged.
   readonly objections = new VersionedList<number, LeaderEpoch | 'unknown'>()
   readonly sent = { claims: 0, objections: 0, status: 0 }
   claimsConfirmed = 0
-  /** The sequence number of the last frame with a delta. No further delta is sent until it is acknowledged. */
+  /** The sequence number of the last frame that carried a delta. No further delta is sent until the peer acknowledges that frame. */
   newsSeq = 0
   /** The round that the peer should acknowledge, and the last round that was requested from it. */
   roundWanted = 0
   roundAsked = 0
 
-  /** Updates the objection to a claim, given this node's epoch of the group (undefined if untrusted). Returns true if it changed. */
+  /**
+   * Recomputes the objection to a peer's leadership claim from this node's epoch of the group (undefined if unknown). Returns true if
+   * the objection changed.
+   */
   updateObjection(claim: PeerLeaderClaim, epoch: LeaderEpoch | undefined): boolean {
     const objection = epoch === undefined ? 'unknown' : epoch > claim.epoch ? epoch : undefined
     if (this.objections.get(claim.version)?.value === objection) return false
@@ -71,13 +77,16 @@ class Pairing {
     return true
   }
 
-  /** Drops the peer's objections to this node's claim of that version, which is no longer valid. */
+  /** Drops the peer's objections to a leadership claim that this node has withdrawn or replaced. */
   forgetClaim(version: number): void {
     this.uncounted.delete(version)
     this.contested.delete(version)
   }
 
-  /** Whether the peer has acknowledged this round or a later one without objecting to this node's claim of that version. */
+  /**
+   * Whether the peer has acknowledged ReadIndex round `round`, or a later one, without objecting to the leadership claim with version
+   * `claim`.
+   */
   supports(round: number, claim: number): boolean {
     const { answer, objectionsTaken, uncounted, contested } = this
     return (
@@ -90,7 +99,10 @@ class Pairing {
   }
 }
 
-/** Timeout factor for a peer that timed out but was only slow. It is small, because a hung peer must still be detected. */
+/**
+ * Multiplies the timeout of a peer that was declared down but turned out to be merely slow. Kept small, so that a hung peer is still
+ * detected soon.
+ */
 const SLOW_PEER_TIMEOUT_FACTOR = 1.8
 /** How long the extended timeout applies. */
 const SLOW_PEER_GRACE_MS = 60_000
@@ -163,7 +175,10 @@ export class LivePeer {
     return true
   }
 
-  /** Called when the peer comes up. Extends its timeout if the longer one would have covered its last silence on this connection. */
+  /**
+   * Called when the peer comes up. If its last silence only slightly exceeded the timeout, the peer is merely slow and gets a longer
+   * timeout for a while.
+   */
   cameBack(electionTimeoutMs: number, nowMs: number): void {
     const silentMs = nowMs - this.#silentSinceMs
     if (silentMs <= SLOW_PEER_TIMEOUT_FACTOR * electionTimeoutMs) this.#graceUntilMs = nowMs + SLOW_PEER_GRACE_MS
@@ -174,7 +189,7 @@ export class LivePeer {
     return nowMs < this.#graceUntilMs ? SLOW_PEER_TIMEOUT_FACTOR : 1
   }
 
-  /** Call after `answered`. Resumes from the versions that the peer has, which are lower than those sent if a frame was lost. */
+  /** Rewinds the sent versions to those that the peer acknowledges, so that changes in a lost frame are resent. Call after `answered`. */
   confirmed({ receipt }: Heartbeat): void {
     const { pairing } = this
     if (this.answeredSeq < pairing.newsSeq) return

@@ -13,19 +13,19 @@ export interface ReadIndexBatcherOptions {
   readonly timeoutMs: number
   /** Called when a round begins, to request acknowledgements from these nodes. */
   ask(round: number, nodes: ReadonlySet<NodeId>): void
-  /** Whether the node has acknowledged this round or a later one, knowing the claim and without objecting to it. */
+  /** Whether the node has acknowledged this ReadIndex round, or a later one, and accepts the leadership claim with version `claim`. */
   supports(node: NodeId, round: number, claim: number): boolean
 }
 
 interface Waiter {
   readonly group: LogId
-  /** Version of the claim that is to be confirmed. */
+  /** The version of the leadership claim to confirm. */
   readonly claim: number
   readonly voters: VoterSet
   readonly startedMs: number
   readonly promise: Promise<boolean>
   readonly resolve: (confirmed: boolean) => void
-  /** 0 until its round began. */
+  /** The round that this waiter belongs to, or 0 until that round begins. */
   round: number
 }
 
@@ -76,7 +76,7 @@ export class ReadIndexBatcher {
     }
   }
 
-  /** Fails all waiters of the group, because its leadership claim was withdrawn or contested. */
+  /** Fails all pending reads of the group, because this node gave up its leadership or learned of a higher epoch. */
   fail(group: LogId): void {
     for (const queue of [this.#behind, this.#next]) {
       queue.get(group)?.resolve(false)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { GROUP as group, lead, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
 
-/** Law R8: node 2 may stay quiet as a follower of node 1. */
+/** Whether node 2 regards node 1 as a live leader, and so has no reason to start an election (law R8). */
 const supports = (world: LivenessTestCluster): boolean =>
   world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
@@ -52,7 +52,7 @@ test('all state is sent again if only one side has timed out', async () => {
 
 test('a local process pause alone does not time out any peer', async () => {
   const world = await startLivenessCluster()
-  // The peers receive nothing meanwhile, so a pause of a full election timeout would make them declare this node down.
+  // Keep each pause below the election timeout, or the peers would rightly declare the paused node down.
   for (const seconds of [0.6, 0.9]) {
     world.node(2).pause()
     await world.runFor(seconds * 1_000)

@@ -52,7 +52,10 @@ export class VersionedList<K, V> {
     this.#removals.push(removal)
   }
 
-  /** Deletes the entry without recording a removal. Readers must know by other means that it is invalid. */
+  /**
+   * Deletes the entry without recording a removal, so no delta tells the peers. They must learn by other means that the entry is
+   * invalid.
+   */
   forget(key: K): void {
     this.#entries.delete(key)
   }

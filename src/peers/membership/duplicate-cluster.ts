@@ -14,12 +14,12 @@ export interface ThisCluster {
   readonly kafkaPorts: readonly number[]
 }
 
-/** What a caller that has authenticated with this cluster's secret reports about its own cluster. */
+/** What a calling node reports about its own, different cluster. The caller has authenticated with this cluster's secret. */
 export interface OtherCluster {
   readonly list: MemberList
   /** The caller's own entry in that list. */
   readonly caller: Member
-  /** The advertised Kafka ports of the member that the caller expects at this node's address, if it reports them. */
+  /** The advertised Kafka ports that the other cluster has on record for this node's address, if the caller reports them. */
   readonly kafkaPorts: readonly number[] | undefined
 }
 
@@ -27,7 +27,8 @@ export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
   const self = memberOf(own.list, own.nodeId)
   const founders = own.list.members.filter(({ nodeId }) => own.founders.includes(nodeId))
   if (self === undefined || founders.length < own.founders.length) return false
-  // A caller at the address of one of our members displaces that member too, so either side could be the duplicate.
+  // If the caller runs at the address of a member of this cluster, the conflict is mutual, and there is no telling which cluster is
+  // the duplicate.
   if (own.list.members.some((member) => isSameAddress(member, other.caller))) return false
   const takesPlace = (founder: Member): boolean => {
     const original = memberOf(other.list, founder.nodeId)
@@ -36,7 +37,8 @@ export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
   }
   const isShard = (member: Member): boolean =>
     founders.some(({ host, port }) => member.host === host && member.port > port && member.port < port + own.shards)
-  // A removal, or a machine that the other cluster never had, shows that this cluster was scaled on purpose.
+  // A cluster that has removed a node, or added a machine unknown to the other cluster, was scaled deliberately and is not an
+  // accidental duplicate.
   const wasScaled =
     own.list.removed.length > 0 ||
     own.list.members.some(

@@ -4,7 +4,10 @@ import { ProtocolError } from '../../protocol/errors.ts'
 
 const TEXT_LENGTH_MAX = 4096
 
-/** A ProtocolError, so that it ends the sender's connection and not this process. */
+/**
+ * A field is missing or invalid. Extends ProtocolError, so that bad input closes the sender's connection instead of crashing this
+ * process.
+ */
 export class MalformedJson extends ProtocolError {
   constructor(field: string) {
     super(`the field "${field}" is invalid`)
@@ -29,7 +32,7 @@ export function textOf(value: unknown, field: string): string {
   return value
 }
 
-/** From 0 to `max`. */
+/** Returns the value as an integer from 0 to `max`, or throws MalformedJson. */
 export function wholeNumberOf(value: unknown, field: string, max = 2 ** 31 - 1): number {
   if (typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max) {
     return value

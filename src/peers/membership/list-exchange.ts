@@ -1,6 +1,6 @@
-// Exchanges member lists with nodes that this one can reach but has no session with, because one of the two has a stale list: it does not
-// know the other node, its new address, or that it was removed. Nodes with a session send their lists in formation messages instead.
-// The same requests tell a node that it runs at the address of another cluster's member (law R6).
+// Exchanges member lists with nodes that are reachable but cannot start a session, because one side has a stale list and has missed a
+// new node, a new address or a removal. Nodes with a session send their lists in formation messages instead. These requests also let
+// a node detect that it runs at the address of another cluster's member (law R6).
 
 import { originalDirectoryId } from '../../base/directory-id.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -29,7 +29,10 @@ export interface MemberListExchangeOptions {
   readonly membership: MemberTable
   /** The addresses from `--join`. They are contacted at startup, and while no peer is connected. */
   readonly seeds: readonly NetAddress[]
-  /** Addresses that are polled continuously, because a removed founder with an empty directory would found a second cluster there. */
+  /**
+   * The addresses of removed founders. They are polled continuously, so that a node that starts there with an empty directory learns
+   * of this cluster and does not found a second one.
+   */
   readonly formerAddresses: () => readonly NetAddress[]
   /** The advertised Kafka ports of the member at this Raft address, if the metadata has them. */
   readonly kafkaPortsAt: (address: NetAddress) => readonly number[] | undefined
@@ -52,7 +55,7 @@ export class MemberListExchange {
   #timer: Timer
   #closed = false
 
-  /** Runs until `close`. */
+  /** Starts the periodic exchanges, which run until `close`. */
   constructor(options: MemberListExchangeOptions) {
     const { env, cluster, seeds } = options
     this.#options = options
@@ -102,7 +105,7 @@ export class MemberListExchange {
       if (!(error instanceof NetError || error instanceof ProtocolError)) {
         return env.host.fatal('a membership request failed', error)
       }
-      // The caller repeats its request, and the transport reports why a peer is unreachable.
+      // A debug line is enough, because the request will be retried and the transport already reports unreachable peers.
       env.log.debug('a membership request failed', { reason: error.message })
     })
   }
@@ -155,7 +158,8 @@ export class MemberListExchange {
       if (caller !== undefined) onOtherCluster({ list, caller, kafkaPorts })
       return { kind: 'refused', reason: OTHER_CLUSTER }
     }
-    // A copy of a node's directory, or one that was declared lost, must not announce its address in that node's name.
+    // Refuse a second process with the same node id, and ignore the list of a replaced directory. Either could otherwise overwrite
+    // the real node's address.
     const connected = cluster.bootIdOf(from.nodeId)
     if (from.nodeId === cluster.nodeId || (connected !== undefined && connected !== from.bootId)) {
       return { kind: 'refused', reason: `another process of node ${from.nodeId} is running` }

@@ -68,8 +68,8 @@ export function withReannouncedAddress(own: MemberList, other: MemberList, nodeI
 }
 
 /**
- * Applies the addresses that an operator has changed in `--peers` since it was `before`. An unchanged entry is ignored, because it may be
- * older than what the node has announced.
+ * Applies the addresses in `peers` that differ from `before`, the previous value of `--peers`. Unchanged entries are ignored, because
+ * the node may have announced a newer address since.
  */
 export function withPeersOption(
   list: MemberList,

@@ -18,7 +18,10 @@ const MESSAGE_BYTES_MAX = 1 << 20
 export interface MemberListRequest {
   readonly kind: 'list'
   readonly list: MemberList | null
-  /** The advertised Kafka ports of the member that the caller expects at this address. Older versions neither send nor read it. */
+  /**
+   * The advertised Kafka ports that the caller has on record for the receiver's address. Older versions neither send nor read this
+   * field.
+   */
   readonly kafkaPorts?: readonly number[]
 }
 
@@ -29,7 +32,10 @@ export interface JoinRequest {
   readonly list: MemberList | null
   readonly nodeId: NodeId | null
   readonly address: NetAddress
-  /** If false, the directory holds data, so it is admitted only if it is an existing member that has lost its member file. */
+  /**
+   * False if the caller's directory holds data. Such a caller is admitted only if it is an existing member that has lost its member
+   * file.
+   */
   readonly isEmpty: boolean
   readonly machine: string | null
   readonly levels: FeatureLevelRange

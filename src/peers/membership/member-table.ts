@@ -31,13 +31,16 @@ export type MemberTableListener = (list: MemberList, addressesChanged: boolean) 
 const RETRY_MS = 1_000
 
 export class MemberTable {
-  /** Resolves once this node knows that it was removed, after it has tried to record that. */
+  /** Resolves once this node has learned that it was removed from the cluster, and has tried to persist that. */
   readonly removed: Promise<void>
   readonly #options: MemberTableOptions
   readonly #onRemoved: () => void
   readonly #listeners: MemberTableListener[] = []
   #list: MemberList | undefined
-  /** The directory's cluster. Nothing is written until it is known, because the list may be from a cluster that rejects this node. */
+  /**
+   * The id of the cluster that the data directory belongs to. The member file is not written before this is known, because a received
+   * list may come from a cluster that will reject this node.
+   */
   #clusterId: string | undefined
   /** The content of the member file. */
   #written: Uint8Array
@@ -79,7 +82,7 @@ export class MemberTable {
     this.#listeners.push(listener)
   }
 
-  /** Records that the directory belongs to this cluster, and discards a list of any other. */
+  /** Records that the data directory belongs to this cluster, and discards the member list if it describes another cluster. */
   bind(clusterId: string): void {
     this.#clusterId = clusterId
     if (this.#list?.clusterId !== clusterId) this.#list = undefined
@@ -97,8 +100,8 @@ export class MemberTable {
   }
 
   /**
-   * Handles the list of a peer that does not dial back. If that has a different address for this node, this node's address epoch is
-   * raised.
+   * Handles the member list of a peer that does not connect back. If that list has a wrong address for this node, raises this node's
+   * address epoch so that the correct address wins.
    */
   reannounce(other: MemberList): void {
     const { nodeId, directoryId } = this.#options.self
@@ -108,7 +111,10 @@ export class MemberTable {
     this.#set(withReannouncedAddress(list, other, nodeId))
   }
 
-  /** Announces a new address on behalf of a node's replacement disk, which cannot do so itself until it has taken over. */
+  /**
+   * Updates a node's address on its behalf. A node with a replacement disk cannot announce its own address until that disk has been
+   * accepted.
+   */
   announceFor(nodeId: NodeId, { host, port }: Omit<PeerAddress, 'nodeId'>): void {
     if (this.#list !== undefined) this.#set(withAnnouncedAddress(this.#list, { nodeId, host, port }))
   }
@@ -119,14 +125,17 @@ export class MemberTable {
     return this.#writing
   }
 
-  /** Nothing is written once it resolves. */
+  /** Stops writing the member file. Resolves once any write in progress has finished. */
   async close(): Promise<void> {
     this.#closed = true
     this.#retry?.cancel()
     await this.#writing
   }
 
-  /** Applies `--peers` to the other nodes only. This node's own address is announced under a new epoch, or peers would keep the old one. */
+  /**
+   * Applies `--peers` to the other nodes' addresses only. A change of this node's own address needs a new address epoch, or peers
+   * would keep the old address.
+   */
   #withPeersOption(list: MemberList, before: readonly PeerAddress[]): MemberList {
     const { self, peers } = this.#options
     return withPeersOption(list, { peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId), before })
@@ -150,7 +159,7 @@ export class MemberTable {
   async #write(): Promise<boolean> {
     const { env, dataDir, self, peers } = this.#options
     const list = this.#list
-    // A removed founder records its removal even in an empty directory, so that it never founds a cluster.
+    // A removed node writes the file even if its directory has no cluster yet, so that it never founds a new cluster.
     const isBound = this.#clusterId !== undefined || this.isRemoved
     if (this.#closed || list === undefined || !isBound) return false
     const file = { nodeId: self.nodeId, peers, list }

@@ -11,7 +11,7 @@ import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { PeerAddress } from './transport.ts'
 
-/** The error code for a peer that refuses this kind of connection. No request has been sent to it. */
+/** The error code used when a peer refuses the handshake, which implies that no request was sent. */
 export const HANDSHAKE_REFUSED_CODE = 'EPROTO'
 
 /** The other side accepted the connection, but the handshake failed. `closed`: it closed the connection without a refusal. */
@@ -35,7 +35,10 @@ export class HandshakeTimeout extends NetError {
 
 export type DialContext = Pick<TransportContext, 'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'>
 
-/** Presents a connection that has finished its handshake as a fresh one. The code that ran the handshake forwards its events. */
+/**
+ * Wraps a connection whose handshake has finished, so that a new owner can `start` it. The code that ran the handshake forwards the
+ * connection's events to this wrapper.
+ */
 export class PostHandshakeConnection implements Connection {
   readonly remote: NetAddress
   readonly local: NetAddress
@@ -99,7 +102,7 @@ export class PostHandshakeConnection implements Connection {
   }
 }
 
-/** Opens a Kafka client connection to a peer. Fails with NetError, with code NOT_TAKEN if the peer refuses. */
+/** Opens a Kafka client connection to a peer. Fails with NetError, with `HANDSHAKE_REFUSED_CODE` if the peer refuses. */
 export function dialClient(
   context: DialContext,
   to: PeerAddress,

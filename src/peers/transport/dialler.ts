@@ -13,7 +13,7 @@ const PAUSE_MS_MAX = 500
 const ENCRYPTING_MS_MIN = 100
 /** A connected attempt without a handshake response after this long is considered hung. */
 const HANGING_MS_MIN = 1_000
-/** After this long an attempt is considered lost, however distant the node, because its machine must have been briefly down. */
+/** An attempt is checked again after this long. Even a distant node would have responded by then, unless its machine was briefly down. */
 const LOST_MS = 2_000
 
 export class Dialler {
@@ -36,7 +36,7 @@ export class Dialler {
     this.#owner = options.owner
   }
 
-  /** Dials at once, because the peer is likely reachable now. An earlier attempt that hangs (a lost SYN) is abandoned. */
+  /** Dials at once, because the peer is likely reachable now. An earlier attempt that hangs, for example after a lost SYN, is abandoned. */
   now(): void {
     const attempt = this.#attempt
     if (attempt !== undefined) {
@@ -67,7 +67,6 @@ export class Dialler {
     this.#timer = undefined
   }
 
-  /** Resets the backoff. */
   resetBackoff(): void {
     this.#failures = 0
   }
@@ -79,14 +78,20 @@ export class Dialler {
     return true
   }
 
-  /** Whether the attempt is old enough to abandon. Nodes that start together must not abort attempts that are about to succeed. */
+  /**
+   * Whether the attempt is old enough to abandon. Younger attempts are kept, so that nodes that start together do not abort dials
+   * that are about to succeed.
+   */
   #hangs(attempt: OutgoingLink): boolean {
     const ageMs = this.#context.env.clock.monotonicMs() - attempt.waitsSinceMs
     if (attempt.isConnected) return ageMs >= HANGING_MS_MIN
     return ageMs >= (attempt.isEncrypted ? ENCRYPTING_MS_MIN : PAUSE_MS_MIN)
   }
 
-  /** Checks the attempt again later. The peer has already connected and is waiting, so `now` may not be called again. */
+  /**
+   * Checks later whether the attempt hangs. The peer has already connected and is waiting for this node, so nothing else may trigger
+   * another dial.
+   */
   #scheduleRecheck(attempt: OutgoingLink): void {
     this.#recheckTimer?.cancel()
     this.#recheckTimer = this.#context.env.timers.after(LOST_MS, () => {

@@ -136,6 +136,6 @@ test('distant nodes that dial each other do not abort handshakes in progress', a
     assert.ok(allUp(nodes), `seed ${seed}`)
     lost += nodes.reduce((sum, { reasons }) => sum + reasons.length, 0)
   }
-  // A few packets are delayed beyond every timeout.
+  // Allow a few lost sessions, because the simulated network delays some packets beyond every timeout.
   assert.ok(lost < 5, `${lost} sessions were lost`)
 })

@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { FRAME_HEADER_BYTES, putFrameHeader } from './frames.ts'
 
-/** Slabs grow from the first size to the last, so that a quiet connection holds little. */
+/** Slab sizes grow from `FIRST_SLAB_BYTES` to `SLAB_BYTES`, so that a quiet connection uses little memory. */
 const FIRST_SLAB_BYTES = 4 << 10
 const SLAB_BYTES = 256 << 10
 const FREE_SLABS_MAX = 4
@@ -43,7 +43,7 @@ export class FrameBuilder implements EntrySpace {
     return this.#end + HEAD_BYTES + entryBytes <= this.#slab.length
   }
 
-  /** Adds an entry that `fits` to the open frame, or opens a frame with it. */
+  /** Adds an entry to the open frame, or opens a new frame for it. The caller must check `fits` first. */
   add(kind: number, entryBytes: number): void {
     const kindAt = this.#start + FRAME_HEADER_BYTES
     if (this.openBytes === 0) {

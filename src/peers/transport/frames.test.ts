@@ -10,7 +10,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 test('a frame has exactly these bytes, however its payload is chunked', () => {
   const text = new TextEncoder().encode('123456789')
-  // The check value of CRC-32C.
+  // 0xe3069283 is the standard CRC-32C check value, the checksum of "123456789".
   assert.equal(hex(frameHeader([text])), '00000009e3069283')
   assert.equal(hex(frameHeader([text.subarray(0, 2), text.subarray(2)])), '00000009e3069283')
 })

@@ -55,7 +55,10 @@ export class FrameReader {
     return this.#fault
   }
 
-  /** Returns the unfilled rest of the current payload's buffer to read into directly, if it has at least `bytesMin` bytes. */
+  /**
+   * Returns the unfilled part of the current payload's buffer, so that the socket can read directly into it. Undefined if less than
+   * `bytesMin` is left.
+   */
   lendRoom(bytesMin: number): Uint8Array | undefined {
     const payload = this.#payload
     if (payload === undefined || payload.length - this.#payloadFilled < bytesMin) return undefined

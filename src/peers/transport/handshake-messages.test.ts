@@ -14,7 +14,7 @@ import {
   type HandshakeMessage,
 } from './handshake-messages.ts'
 
-/** Plain objects, so that they compare with what is decoded. */
+/** Generates plain objects, so that they are deep-equal to decoded messages. */
 const record = <T>(fields: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
   fc.record(fields, { noNullPrototype: true })
 
@@ -101,7 +101,7 @@ test('another protocol is recognized as foreign from its first byte', () => {
 test('another protocol version is rejected by number, but refusals decode in every version', () => {
   const accepted = encodeMessage({ kind: 'accepted' })
   new DataView(accepted.buffer).setUint16(4, 7)
-  // Only the header of a newer version can be interpreted.
+  // A message of a newer version is rejected from its header alone.
   assert.deepEqual(decodeMessage(accepted.subarray(0, 10)), {
     kind: 'fault',
     fault: 'version',

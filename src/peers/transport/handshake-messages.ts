@@ -1,9 +1,9 @@
-// The messages of the handshake on the Raft port and their bytes. All of them, of every protocol version there will be,
-// share one envelope, so that a node can name the version it refuses and read a refusal from a newer one:
+// The handshake messages of the Raft port and their encoding. All protocol versions, including future ones, share one envelope, so
+// that a node can name a version that it refuses and can read a refusal from a newer node:
 //
-//   magic u32 | version u16 | kind u8 | 0 u8 | body length u16 | body | CRC-32C u32 of all before it
+//   magic u32 | version u16 | kind u8 | 0 u8 | body length u16 | body | CRC-32C u32 of the preceding bytes
 //
-// Numbers are big-endian; a text is a length (u8) and UTF-8. The encoding is canonical: one message, one byte string.
+// Numbers are big-endian, and a string is a u8 length followed by UTF-8. Each message has exactly one encoding.
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -97,14 +97,14 @@ const REFUSAL_CAUSES = [
   'secret-mismatch',
   /** Another process with the dialler's node id is connected. */
   'occupied',
-  /** A data lane without its control lane. */
+  /** The dialler opened its data connection before its control connection. */
   'control-first',
   /** A newer connection from the same node exists for this lane. */
   'superseded',
   'malformed',
   /** The connection is plaintext, and this node requires encryption. */
   'unencrypted',
-  /** The two belong to different clusters. */
+  /** The two nodes belong to different clusters. */
   'other-cluster',
 ] as const
 
@@ -160,8 +160,8 @@ export type HandshakeDecodeResult =
   | { readonly kind: 'fault'; readonly fault: 'foreign' | 'version' | 'malformed'; readonly detail: string }
 
 /**
- * Reads the one message that `bytes` must hold. The two sides take turns, so bytes after it are a fault; no more than
- * `MESSAGE_BYTES_MAX` are ever needed.
+ * Decodes exactly one message of at most `MESSAGE_BYTES_MAX`. Trailing bytes are a fault, because each side must wait for a reply
+ * before sending again.
  */
 export function decodeMessage(bytes: Uint8Array): HandshakeDecodeResult {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -261,7 +261,7 @@ class BodyWriter {
     this.text(identity.bootId)
   }
 
-  /** Valid until the next body is begun. */
+  /** Returns a view of the shared scratch buffer, valid until the next body is written. */
   bytes(): Uint8Array {
     return bodyScratch.subarray(0, this.#at)
   }

@@ -122,7 +122,6 @@ test('the dialler detects differing secrets and notifies the acceptor', () => {
 test('an acceptor with another id than expected is refused, though it has the secret', () => {
   const { dialler } = pair()
   const other = new AcceptorHandshake({ self: process(3), isPeer: () => true, secret: secretOf('s'), nonce: nonce(2) })
-  // Respond like a node that does not check the addressed id.
   const hello = new DiallerHandshake({
     self: process(1),
     to: asNodeId(3),

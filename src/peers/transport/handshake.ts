@@ -215,21 +215,23 @@ export class AcceptorHandshake {
   #onHello(hello: HandshakeHello): AcceptorStep {
     const { self, secret } = this.#options
     const { nodeId } = hello.from
-    // Law R6: this node may be a duplicate of one of the caller's members, which only the caller's member list can show. A caller
-    // sends that list after `wrong-node`, on a membership connection, and only to a node whose nonce is not marked with another
-    // cluster.
+    // If the caller belongs to another cluster, this node may be an accidental duplicate of one of its members (law R6). Only the
+    // caller's member list can show that. To obtain the list, refuse with `wrong-node`, which makes the caller open a membership
+    // connection, and remove the cluster mark from the nonce there, so that the caller completes the handshake.
     const isOtherCluster = haveDifferentClusterMarks(this.#options.nonce, hello.nonce)
     if (isOtherCluster && hello.lane !== 'member') {
       return refuseHandshake('wrong-node', `this is node ${self.nodeId} of another cluster`, nodeId)
     }
     const nonce = isOtherCluster ? withoutClusterMark(this.#options.nonce) : this.#options.nonce
-    // A joining node knows neither its own id nor this node's, and one with a stale list of members may be wrong about both.
+    // Skip the node id checks for membership connections, because a joining node knows no ids yet, and a node with a stale member
+    // list may have wrong ones.
     const misdirected = hello.lane === 'member' ? undefined : this.#checkIds(hello)
     if (misdirected !== undefined) return misdirected
     const hasSecret = secret !== undefined
     if (hello.hasSecret !== hasSecret) return refuseHandshake('secret-one-sided', oneSided(hasSecret), nodeId)
     if (this.#options.lacksEncryption === true) {
-      // A proof would let any caller test guesses of the secret offline. A node that can encrypt dials again, encrypted.
+      // Send no proof in plaintext, because any caller could use it to guess the secret offline. A node that supports encryption
+      // redials with it.
       const reason =
         `node ${self.nodeId} takes only encrypted connections; if node ${nodeId} can't encrypt, upgrade it, ` +
         `or start node ${self.nodeId} with chronik.cluster.encryption=preferred until then`

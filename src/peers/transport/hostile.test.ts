@@ -130,7 +130,7 @@ test('connections are bounded: the oldest unauthenticated one is evicted, so a p
     flood.push(new Raw(await simulation.settle(flooder.network.connect(address))))
   }
   await later(simulation, 50)
-  // The limit for one peer is 1 × 2 lanes × 4 + 16, of which the peer uses two.
+  // The limit is 1 peer × 2 lanes × 4 + 16 = 24 connections, and the real peer uses two of them.
   assert.equal(flood.filter((raw) => !raw.isClosed).length, 22)
   assert.ok(flood.slice(0, 78).every((raw) => raw.isClosed))
   assert.deepEqual(one.reasons, [])

@@ -195,7 +195,7 @@ export class IncomingLink {
     }
     this.#timeout.cancel()
     clients.add(connection)
-    // A handed-over connection neither counts towards the limit on incoming links nor can be evicted.
+    // Stop tracking this link, so that a client or membership connection neither counts towards the limit on incoming links nor is evicted.
     onGone(this)
     this.#handed = new PostHandshakeConnection(connection)
     connection.write([encodeHandshakeAccepted()])

@@ -70,7 +70,6 @@ test("a wrong node at a peer's address is refused until the name resolves to the
     const { simulation, lines } = world(2)
     const nodes = [1, 2, 3].map((id) => new SimNode(simulation, id, [1, 2, 3]))
     const [one] = nodes
-    // Another deployment with the same node ids and the same secret.
     const stranger = new SimNode(simulation, 2, [1, 2, 3], 'stranger')
     const [first, second] = clusters
     await stranger.start({ clusterId: () => second })

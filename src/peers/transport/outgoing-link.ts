@@ -19,15 +19,15 @@ const CONNECT_MS_MAX = 1_000
 export const HANDSHAKE_MS_MAX = 5_000
 
 /**
- * The limit on pending bytes per lane. A refused acknowledgement is not resent while the connection lasts, so the control lane has
- * space for two of the largest frames and never refuses one because of a large frame ahead of it. Senders of large frames must check
- * the pending bytes.
+ * The limit on pending bytes per lane. The control lane's limit holds two of the largest frames, so that a large frame never causes
+ * an acknowledgement to be refused, which would not be resent on that connection. Senders of large frames must check the pending
+ * bytes themselves.
  */
 export const LANE_PENDING_BYTES_MAX = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<Lane, number>
 
 /**
- * Why a dial failed: a handshake refusal or a connection error. `unencrypted` also means that this side abandoned the connection in
- * order to encrypt.
+ * Why a dial failed: a handshake refusal or a connection error. `unencrypted` is also used when this node closes a plaintext
+ * connection to redial with encryption.
  */
 export type DialFault = HandshakeFault | ConnectFault | 'unwanted'
 
@@ -76,7 +76,8 @@ export class OutgoingLink {
       (error: unknown) => {
         if (!(error instanceof NetError)) throw error
         const { code, message } = error
-        // A node that does not require encryption only tries it after the peer has offered it.
+        // Choose the hint for a failed TLS handshake. Unless encryption is required, TLS was only tried because the peer offered it,
+        // so the peer's version is not the cause.
         const why = context.encryption?.policy === 'required' ? TOO_OLD : HINDERED
         if (code === OTHER_KEY) this.#end('secret-mismatch', 'the cluster secrets differ')
         else if (code === NO_ENCRYPTION) this.#end('network', `${message}; ${why}`)
@@ -126,8 +127,8 @@ export class OutgoingLink {
   }
 
   /**
-   * Sends the queued frames, and closes the connection if it is the control lane. The data lane is left for the peer to close once it
-   * has read the control lane to its end. Closing it earlier would end the session and could lose the last votes.
+   * Sends the queued frames, then closes the connection if it is the control lane. The peer closes the data lane after reading the
+   * rest of the control lane. Closing the data lane here would end the session early and could lose the last votes.
    */
   finish(): void {
     if (this.#queue === undefined) return this.destroy()

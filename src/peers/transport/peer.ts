@@ -30,9 +30,12 @@ const RETRIABLE: ReadonlySet<DialFault> = new Set([
 const OTHER_IDENTITY: ReadonlySet<DialFault> = new Set(['unknown-node', 'wrong-node'])
 /** How long a peer may be unreachable before the reason is logged. */
 const UNREACHABLE_WARN_MS = 10_000
-/** A session ends after this many ticks without a byte from a peer that is up, or without the peer coming up. */
+/** A session is closed after this many ticks in which the peer sent nothing or was still not connected in both directions. */
 const QUIET_TICKS_MAX = 4
-/** The same limit for the data lane alone. It is higher, because a congested path may lose several packets in a row. */
+/**
+ * A session is closed after this many ticks of silence on the data lane alone. Higher than `QUIET_TICKS_MAX`, because a congested
+ * path may lose several packets in a row.
+ */
 const QUIET_DATA_TICKS_MAX = 10
 
 interface Session {
@@ -140,7 +143,8 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     const isUp = session.upSinceMs !== undefined
     const isHeard = session.incoming.get('control')?.takeHeard() === true
     session.quietTicks = isUp && isHeard ? 0 : session.quietTicks + 1
-    // A network may drop all packets of just one connection, and TCP takes about 15 minutes to give up.
+    // Watch the data lane separately, because a network may drop the packets of just one connection, and TCP takes about 15 minutes
+    // to give up.
     const isDataQuiet = isUp && session.incoming.get('data')?.takeHeard() === false
     session.quietDataTicks = isDataQuiet ? session.quietDataTicks + 1 : 0
     if (session.quietTicks > QUIET_TICKS_MAX) {

@@ -54,7 +54,7 @@ test('a node is found at its new address, and not confused with the node at its 
   await until(() => bootOf(2) === 'b2')
   await two.close()
   await until(() => bootOf(2) === undefined)
-  // DNS has not been updated yet.
+  // Node 3 takes an address that DNS still lists for another node.
   await start(3, '127.0.0.2')
   addresses.set(nameOf(3), '127.0.0.2')
   await until(() => bootOf(3) === 'b3')

@@ -7,7 +7,7 @@ import type { Connection } from '../../env/network.ts'
 import { type EntrySpace, FrameBuilder } from './frame-builder.ts'
 import { FRAME_HEADER_BYTES, frameHeader, type FrameSendOptions } from './frames.ts'
 
-/** The approximate limit of one write. It equals a connection's high mark. */
+/** The approximate size limit of one write, equal to the connection's backpressure threshold. */
 const HAND_OVER_BYTES = 1 << 20
 
 export interface SendQueueOptions {
@@ -23,13 +23,13 @@ export type EntryQueue = Pick<SendQueue, 'addEntry' | 'flush'>
 
 export class SendQueue {
   readonly #options: SendQueueOptions
-  /** The builder's open frame is ordered after `#chunks`. */
+  /** Builds the frame that is still open for entries. That frame is sent after everything in `#chunks`. */
   readonly #builder = new FrameBuilder()
   #chunks: Uint8Array[] = []
   #bytes = 0
   /** The total number of bytes written to the connection. */
   #handedBytes = 0
-  /** Each callback runs once the connection has consumed that total number of bytes. */
+  /** Pending `onTaken` callbacks. Each runs once the connection has consumed `bytes` bytes in total. */
   #awaiting: { readonly bytes: number; readonly onTaken: () => void }[] = []
   #flush: Timer | undefined
   /** True while the connection applies backpressure, until its `onDrain`. */

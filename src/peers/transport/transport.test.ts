@@ -261,7 +261,6 @@ test('two processes with one node id: the one at its address stays, the other is
   assert.match(stolen.peers()[0]?.lastError ?? '', /another process of node 2 is connected/)
   assert.deepEqual(one.heard, ['up 2 b2.1'])
   assert.ok(two.isUp(1))
-  // After the first process is gone, the second replaces it only if it has the configured address.
   two.host.kill()
   await later(simulation, 3_000)
   assert.deepEqual(one.heard, ['up 2 b2.1', 'down 2 b2.1'])

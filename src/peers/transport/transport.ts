@@ -29,7 +29,7 @@ export type Lane = 'control' | 'data'
 /** One process of a node. */
 export interface NodeIdentity {
   readonly nodeId: NodeId
-  /** Random and durable before the first hello (law R6). 1 to 64 bytes, as is `bootId`. */
+  /** The random id of the data directory, persisted before the first handshake (law R6). 1 to 64 bytes, like `bootId`. */
   readonly directoryId: string
   /** Random for each process start (law R8). */
   readonly bootId: string
@@ -161,7 +161,7 @@ export class Transport {
     const transport = new Transport(options)
     transport.#listener = await transport.#listen(options.listen)
     transport.#scheduleTick()
-    // In the next turn, so that the caller has the transport before its handlers are called.
+    // Start dialling in the next event loop turn, so that `open` returns before any handler is called.
     options.env.timers.soon(() => {
       if (transport.#closed) return
       for (const peer of transport.#peers.values()) peer.start()
@@ -244,7 +244,10 @@ export class Transport {
     return this.#peers.get(to)?.queueOf(lane)
   }
 
-  /** Writes the lane's queued frames now. For a sender that runs at the end of a turn, whose frames would wait for the next one. */
+  /**
+   * Writes the lane's queued frames now. Use this at the end of an event loop turn, where frames would otherwise wait for the next
+   * turn.
+   */
   flush(lane: Lane): void {
     for (const peer of this.#peers.values()) peer.queueOf(lane)?.flush()
   }
@@ -259,7 +262,7 @@ export class Transport {
     return dialClient(this.#context, { nodeId: to, ...peer.state.address }, { timeoutMs, encrypts })
   }
 
-  /** A connection for one membership request. Fails with NetError. */
+  /** Opens a connection for one membership request. Fails with NetError. */
   connectMember(address: NetAddress, timeoutMs: number): Promise<Connection> {
     return dialMember(this.#context, address, timeoutMs)
   }
@@ -315,7 +318,7 @@ export class Transport {
     this.#incoming.add(link)
   }
 
-  /** Enforces the connection limit by evicting the oldest unauthenticated connection. Established ones are bounded by the peers' lanes. */
+  /** Returns whether another connection may be accepted. At the limit, evicts the oldest connection that has not finished its handshake. */
   #hasRoom(): boolean {
     if (this.#incoming.size < this.#peers.size * LANES * 4 + 16) return true
     for (const link of this.#incoming) {
@@ -332,8 +335,8 @@ export class Transport {
     const { fault, detail, claimed } = failure
     if (!this.#closed) this.#context.handlers.onRefused?.(failure, remote)
     const known = claimed !== undefined && this.#peers.has(claimed)
-    // Not logged, because peers that do not require encryption start every session this way. One that cannot encrypt is reported when
-    // dialled.
+    // Do not log this refusal, because a peer that does not require encryption always tries plaintext first. A peer that cannot
+    // encrypt at all is logged when this node dials it.
     if (known && fault === 'unencrypted') return
     const cause = `accept ${known ? claimed : 'stranger'} ${fault}`
     const fields = { remote, peer: claimed, reason: detail }

@@ -5,8 +5,8 @@ import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 /**
- * A Chronik extension: identifies the machine of an additional shard by the node id of its first shard. Kafka's clients skip unknown
- * tags.
+ * The tag of a Chronik extension. When a machine runs several nodes (shards), each additional shard reports the node id of the first
+ * shard in this field. Kafka's clients skip unknown tags.
  */
 const MACHINE_TAG = 10_000
 

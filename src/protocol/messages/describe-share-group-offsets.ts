@@ -14,7 +14,8 @@ const responsePartition = struct([
   field('lag', int64Clamped, { since: 1, default: -1, ignorable: true }),
   field('errorCode', int16),
   field('errorMessage', nullable(string), { default: null }),
-  // Chronik extensions, -1 if unknown. All but `inFlight` are totals since the last reset. Dead letters also count as archived.
+  // These counters are Chronik extensions, and are -1 if unknown. Except for `inFlight`, they are totals since the last offset reset.
+  // `archived` includes dead-lettered records.
   field('inFlight', int64Clamped, { tag: 10_000, default: -1 }),
   field('redelivered', int64Clamped, { tag: 10_001, default: -1 }),
   field('deadLettered', int64Clamped, { tag: 10_002, default: -1 }),

@@ -6,8 +6,8 @@ import { api } from '../message.ts'
 import { field, int16, int32, int64, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 /**
- * A Chronik extension for restores: ids below this value may still be in use by producers of the original cluster. The tag is far
- * above Kafka's, which start at 0.
+ * The tag of `usedBelow`, a Chronik extension for restores: producers of the original cluster may still use ids below `usedBelow`.
+ * The tag is far above Kafka's own tags, which start at 0.
  */
 const USED_BELOW_TAG = 10_000
 

@@ -9,7 +9,7 @@ import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } fro
 
 const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinked, commitLinkedOffsets]
 
-/** Matches the tagged fields of feature level 15 when they hold their defaults because they were not sent. */
+/** Whether a field is one of the tagged fields added at feature level 15 and still has its default value. */
 const isAbsentReport = (name: string, field: unknown): boolean =>
   (name === 'report' && field === null) || (name === 'reports' && JSON.stringify(field) === '[]')
 

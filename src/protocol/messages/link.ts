@@ -17,7 +17,7 @@ import {
   uuid,
 } from '../schema.ts'
 
-/** A `PartitionLink`. The metadata log stores it in this form too. */
+/** The wire format of a `PartitionLink`, also used in the metadata log. */
 const partitionLink = struct([
   field('index', int32),
   field('end', int64),
@@ -30,7 +30,7 @@ const partitionLink = struct([
   field('copiedEnd', int64, { tag: 0, default: -1 }),
 ])
 
-/** A `TopicLink`. The metadata log stores it in this form too. */
+/** The wire format of a `TopicLink`, also used in the metadata log. */
 export const TOPIC_LINK_FIELDS = [
   field('topicId', uuid),
   field('sourceClusterId', string),
@@ -59,7 +59,7 @@ const PROBLEMS = field(
   ),
 )
 
-/** A `LinkReport`. The metadata log stores it in this form too. */
+/** The wire format of a `LinkReport`, also used in the metadata log. */
 export const LINK_REPORT_FIELDS = [
   field('sourceClusterId', string),
   field('selection', string),
@@ -84,20 +84,20 @@ export const describeLinksApi = api({
 })
 
 export const LinkAction = {
-  /** Creates a linked topic that no process has claimed. */
+  /** Creates a linked topic, which no link process owns yet. */
   create: 0,
-  /** Takes over the topic by starting the generation after the given one. */
+  /** Makes the calling link process the topic's owner, by incrementing the given generation. */
   claim: 1,
   /** Adds partitions and replaces the configs. */
   update: 2,
   report: 3,
-  /** Fences every generation. */
+  /** Starts promotion, which fences the writes of all link processes. */
   beginPromotion: 4,
   /** Makes the topic writable. `partitions` has the end of each sealed log. */
   finishPromotion: 5,
   /** Stores the `copiedEnd` of `partitions` before their logs are sealed. A value that is already stored is kept. */
   endCopy: 6,
-  /** Replaces the `report` of a link process, from feature level 15 on. It names no topic. */
+  /** Replaces the stored problem report of a link process. Needs feature level 15, and applies to no particular topic. */
   reportProblems: 7,
 } as const
 

@@ -6,8 +6,8 @@ import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, records, string, struct, uuid } from '../schema.ts'
 
 /**
- * A Chronik extension for restores: the request gives the offset at which to write the batches, and the response the resulting log
- * end offset. Kafka's clients skip unknown tags, and Kafka's own tags start at 0.
+ * The tag of a Chronik extension for restores. In the request, it carries the offset at which to write the batches. In the response,
+ * it carries the resulting log end offset. Kafka's clients skip unknown tags.
  */
 const RESTORE_TAG = 10_000
 

@@ -5,11 +5,11 @@ import { versioned } from '../message.ts'
 import { array, field, int16, int32, int64, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 /**
- * A Chronik extension. Kafka keeps the last epoch only in memory, so a failover can fence a producer that merely retries. Kafka skips
- * unknown tags.
+ * The tag of a Chronik extension that persists the previous producer epoch. Kafka keeps that epoch only in memory, so after a
+ * coordinator failover it can wrongly fence a retrying producer. Kafka skips unknown tags.
  */
 const LAST_PRODUCER_EPOCH_TAG = 10_000
-/** A Chronik extension. Kafka records a transaction's topics only by name. */
+/** The tag of a Chronik extension that persists the ids of a transaction's topics. Kafka stores only their names. */
 const TOPIC_IDS_TAG = 10_001
 
 export const transactionLogKey = versioned({

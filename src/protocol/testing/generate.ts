@@ -25,7 +25,7 @@ export function generateRandomMessage<Value, Input>(
   random: Random,
   size: GeneratedSizeLimits,
 ): Input & Value {
-  // Built from the schema that both types were inferred from.
+  // The cast is safe because the value is generated from the schema that defines both types.
   return generateStruct(message.node, version, random, size) as Input & Value
 }
 

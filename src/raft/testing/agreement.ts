@@ -1,4 +1,4 @@
-// The checks for a group after all faults are healed: all replicas agree, no committed record is lost, and no deleted key reappears.
+// Checks that run after all injected faults have ended: the replicas agree, no committed record is lost, and no deleted key reappears.
 
 import { assert } from '../../base/assert.ts'
 import { comparePositions } from '../../base/position.ts'

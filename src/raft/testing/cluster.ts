@@ -15,16 +15,16 @@ import { showMessage, showOperation } from './trace.ts'
 import { NO_VOTE, TestNode, TIMING, type PlantedRaftBug } from './test-node.ts'
 import { directoryOf, firstVoters } from './voters.ts'
 
-/** An upper bound on the steps that any test needs until its group is idle. */
+/** `settle` fails if the group is still busy after this many rounds. */
 const ROUNDS_MAX = 10_000
-/** An upper bound on the messages that a follower is sent at once. */
+/** `pump` fails if the leader sends one follower this many messages in a row. */
 const MESSAGES_MAX = 1_000
 /** The number of distinct keys. Each key is alternately written and deleted. */
 const KEYS = 6
 
 export interface ClusterOptions {
   readonly voters: number
-  /** How many more nodes have a replica. Every node outside the configuration is a learner. */
+  /** The number of additional nodes, which start as learners. */
   readonly spares?: number
   readonly random?: () => number
   readonly variant?: PlantedRaftBug
@@ -110,7 +110,7 @@ export class Cluster {
     }
   }
 
-  /** Wipes a stopped node's state and marks it as a suspect (law R5). */
+  /** Simulates data loss on a stopped node: wipes its disk and sets its `suspect` flag (law R5). */
   damage(id: number): void {
     const node = this.node(id)
     assert(node.core === undefined, 'damage is found at a start')
@@ -128,7 +128,7 @@ export class Cluster {
     node.disk.wipe(this.#variant.tombstone?.(tombstone) ?? tombstone)
   }
 
-  /** Makes a running node discard its log and become a suspect (law R5). */
+  /** Makes a running node discard its log as unreliable (law R5). */
   distrust(id: number): void {
     const node = this.node(id)
     this.note(`${id} distrusts its log`)

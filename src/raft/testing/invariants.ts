@@ -25,9 +25,9 @@ export interface ObservedReplica {
 
 export class Invariants {
   readonly #voters: () => readonly ObservedReplica[]
-  /** Election safety: one leader per epoch, and the entry before its epoch start. */
+  /** The leader of each epoch and its log end when it was elected, used to check election safety. */
   readonly #leaders = new Map<LeaderEpoch, { readonly node: NodeId; readonly after: Position }>()
-  /** Log matching: only an epoch's leader decides which batch is at each offset of that epoch. */
+  /** The batch that each epoch's leader wrote at each offset, used to check log matching. */
   readonly #batches = new Map<string, string>()
   /** The highest commit position of any leader. The next fields describe the committed log. */
   #commit: Position = EMPTY_LOG_POSITION
@@ -44,7 +44,7 @@ export class Invariants {
 
   /** The configuration of each epoch, as its leader began it. */
   readonly #configurations = new Map<LeaderEpoch, VoterSet>()
-  /** The greatest log start that a leader has seen on a majority, and its epoch. */
+  /** The highest log start offset that any leader has seen stored on a majority, with that leader's epoch. */
   #deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }
   /** The number of completed changes of voters. */
   voterChanges = 0
@@ -69,7 +69,7 @@ export class Invariants {
     if (offset > this.#deletionAnswered.offset) this.#deletionAnswered = { offset, epoch }
   }
 
-  /** Counts the quorum independently, so that a bug in `VoterSet` cannot mask itself. */
+  /** Whether `holders` form a quorum. This does not use `VoterSet.hasQuorum`, so that a bug there cannot go unnoticed. */
   #isQuorum(holders: readonly ObservedReplica[], epoch: LeaderEpoch): boolean {
     const { sets } = this.#configurations.get(epoch)!
     return sets.every((set) => holders.filter(({ id }) => set.includes(id)).length > set.length / 2)
@@ -101,7 +101,8 @@ export class Invariants {
     check(other === undefined, () => `${other!.node} and ${node.id} lead epoch ${epoch}`)
     this.#leaders.set(epoch, { node: node.id, after })
     this.#beforeLoss = undefined
-    // A late winner of an older epoch may lack later commits, but cannot commit anything.
+    // Check leader completeness only for epochs after the commit. A leader elected late in an older epoch may lack newer commits, but
+    // cannot commit anything.
     if (epoch > this.#commit.epoch) this.#complete(node)
   }
 
@@ -154,7 +155,7 @@ export class Invariants {
           () => `${id} installs above the commit`,
         )
         this.#checkLogStart(id, op.logStart)
-        // If the install starts above everything committed, it discards nothing that a commit relies on.
+        // An install that starts above the commit position cannot discard committed entries, so it needs no further check.
         if (isBelow(this.#commit, op)) this.#commits.delete(id)
         else this.#checkLogReset(id, accepted)
         return
@@ -163,7 +164,7 @@ export class Invariants {
     }
   }
 
-  /** Checks that no commit depends on a replica that resets its log (law R10). A suspect counts towards no commit (law R5). */
+  /** Checks that the committed entries survive when this replica resets its log (law R10). A damaged replica may always reset (law R5). */
   #checkLogReset(id: NodeId, accepted: StoredReplica): void {
     const commit = this.#commit
     check(
@@ -253,7 +254,7 @@ export class Invariants {
     const epochs = this.#beforeLoss?.epochs ?? this.#committedEpochs
     const end = this.#beforeLoss?.commit.offset ?? this.#committedEnd
     const [first] = epochs.entries
-    // The position predates the log start offset of the last leader that committed.
+    // A position older than the first recorded epoch has been deleted and cannot be checked, so accept it.
     if (first === undefined || position.epoch < first.epoch) return true
     return epochs.holds(position, end)
   }
@@ -285,9 +286,8 @@ export class Invariants {
   }
 
   /**
-   * Lowers the expected commit to what the longest log in `voting` holds (decision 0023). These replicas vote from now on, and a
-   * leader needs all their votes. Until one is elected, other replicas may replace them and bring back entries that were counted as
-   * lost.
+   * Records accepted data loss (decision 0023) by lowering the expected commit to the end of what the longest log in `voting` holds.
+   * The original commit is remembered until a leader is elected, because other replicas may still bring the entries back.
    */
   lossAccepted(voting: readonly ObservedReplica[]): void {
     this.#deletionAnswered = { offset: 0 as Offset, epoch: NO_EPOCH }

@@ -19,7 +19,7 @@ export interface Envelope {
 interface Link {
   /** The id of the current connection, or undefined if it is broken. */
   session: number | undefined
-  /** The session that each side has been told to be up. */
+  /** For each end of the link, the connection that the node currently believes to be up. */
   readonly known: Map<NodeId, number>
 }
 
@@ -88,7 +88,7 @@ export class NetworkModel {
     return told === undefined || told === session ? session : undefined
   }
 
-  /** Whether the receiver must first be notified that an older connection is down. */
+  /** Whether the receiver still believes in an older connection than the message's, and so must first get a `peer-down` event. */
   outdated(node: NodeId, { from, session }: Envelope): boolean {
     const told = this.#link(node, from).known.get(node)
     return told !== undefined && told < session

@@ -1,5 +1,5 @@
-// Accepts data loss in random schedules where any number of replicas may be damaged (decision 0023). All replicas are queried at
-// once, and the chosen ones are cleared in later steps, unless they have been queried again or have restarted.
+// Plays the operator who accepts data loss in random schedules (decision 0023). It queries all replicas at once, and then applies the
+// decision to one replica per step. A new query or a replica's restart cancels the pending steps.
 
 import type { LeaderEpoch } from '../../base/brand.ts'
 import { epochEraOf } from '../../base/era.ts'
@@ -12,7 +12,7 @@ import type { TestBatch } from './disk-model.ts'
 export class RandomLossAcceptance {
   readonly #cluster: Cluster
   readonly #random: () => number
-  /** The replicas still to be cleared, each with the boot id of the process that was queried. */
+  /** The replicas that have yet to accept the loss, each with its boot id at the time of the query. */
   #clear: { readonly node: TestNode; readonly boot: number }[] = []
   #term = 0 as LeaderEpoch
   /** The era of the last accepted loss. */
@@ -23,7 +23,7 @@ export class RandomLossAcceptance {
     this.#random = random
   }
 
-  /** Whether another node remembers the current era. If none did, no history would be left to check against. */
+  /** Whether `node` may be damaged. Another node must have a durable term in the current era, or no history would be left to check. */
   canSpare(node: TestNode): boolean {
     return this.#cluster.nodes.some((other) => other !== node && epochEraOf(other.durable.hardState.term) === this.era)
   }
@@ -39,7 +39,7 @@ export class RandomLossAcceptance {
     const events = acceptLossEvents(node.core, shapeOf(node), { term, nowMs })
     if (events.length === 0) return false
     this.#cluster.note(`${node.id}: what it forgot is accepted as lost`)
-    // More data may have been lost since the replicas were queried.
+    // Update the invariants again, because more data may have been lost since the replicas were queried.
     this.#accepted([node, ...this.#clear.map((one) => one.node)])
     for (const event of events) this.#cluster.step(node, event as RaftEvent<TestBatch>)
     this.era = epochEraOf(term)

@@ -1,5 +1,5 @@
-// The controller's part in random schedules: it asks for changes of voters, records committed configurations, and has removed replicas
-// deleted and created again (law R7). Every replica outside the configuration is a learner.
+// Plays the controller in random schedules: it requests changes of voters, records committed configurations, and deletes and
+// recreates removed replicas (law R7). Every replica outside the configuration is a learner.
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
@@ -8,7 +8,7 @@ import type { Cluster } from './cluster.ts'
 import { votersOf } from './voters.ts'
 
 export class RandomVoterChanges {
-  /** If true, voter sets always have three members, so that a suspect can heal. If false, they have any size and no replica is damaged. */
+  /** If true, replicas may be damaged, and every voter set has three members so that recovery is possible. If false, sets have any size. */
   readonly allowsDamage: boolean
   readonly #cluster: Cluster
   readonly #random: () => number
@@ -20,7 +20,7 @@ export class RandomVoterChanges {
     this.allowsDamage = cluster.initialVoters.nodes.length === 3 && random() < 0.5
   }
 
-  /** Returns false if there was nothing to do. */
+  /** Asks a leader to change to a random voter set. Returns false if no leader can begin a change. */
   change(): boolean {
     const leader = this.#pick(this.#cluster.leaders())
     if (leader === undefined) return false

@@ -1,5 +1,5 @@
-// Random schedules for a Raft group. The seed determines the number of voters, the kinds and rates of faults, and every step. In the
-// safety phase anything may happen. In the liveness phase all faults are healed and the group must converge.
+// Random schedules for a Raft group. The seed determines the number of voters, the kinds and rates of faults, and every step. Faults
+// are injected during the safety phase. In the liveness phase, all faults end and the group must converge.
 
 import { asOffset } from '../../base/brand.ts'
 import { checkNoDeletedKeyReappears, checkNothingLost, describeNode, haveReplicasConverged } from './agreement.ts'
@@ -9,7 +9,7 @@ import { Violation } from './invariants.ts'
 import { RandomLossAcceptance } from './random-loss-acceptance.ts'
 import { RandomVoterChanges } from './random-voter-changes.ts'
 
-/** Mulberry32: small, and good enough to spread schedules. Uniform in [0, 1). */
+/** Returns a seeded Mulberry32 generator of uniform numbers in [0, 1). */
 export function randomOf(seed: number): () => number {
   let state = seed >>> 0
   return () => {
@@ -75,7 +75,7 @@ export type ActionWeightFactors = { readonly [K in ActionName]?: number }
 /** Performs one step. Returns false if there was nothing to do. */
 type Action = () => boolean
 
-/** The limit on loss-acceptance steps per healing round. It is enough to query all replicas a few times and clear each. */
+/** The maximum number of loss-acceptance steps in each round of the liveness phase. */
 const ACCEPTED_MAX = 100
 
 class Schedule {
@@ -112,7 +112,7 @@ class Schedule {
     if (this.#losses !== undefined && this.#chance(0.02) && this.#losses.accept()) return
     // Advance time more often while there is no leader, because little happens without one.
     if (this.#chance(0.1) && this.cluster.leaders().length === 0 && this.#passTime()) return
-    // Each step of a change begins with a tick that is due at once.
+    // Tick leaders often, because a change of voters advances only on ticks.
     if (this.#changes !== undefined && this.#chance(0.3) && this.#tickDueLeader()) return
     for (let tries = 0; tries < 10; tries++) if (this.#chosen()()) return
   }
@@ -320,7 +320,7 @@ class Schedule {
     return true
   }
 
-  /** Like `#damage`, on a running node. Its earlier messages are delivered first, as they would be on one connection. */
+  /** Like `#damage`, but without restarting the node. The node's in-flight messages are delivered first, to preserve connection order. */
   #distrust(): boolean {
     const node = this.#node()
     if (node.core === undefined || node.core.role === 'leader' || !this.#canSpare(node)) return false
@@ -366,7 +366,7 @@ class Schedule {
     if (node.core === undefined) return false
     const { commit } = node.core
     const committed = node.durable.batches.filter(({ nextOffset }) => nextOffset <= commit.offset)
-    // Keep the last committed batch, because a truncation after it would make it the last batch of its epoch.
+    // Never remove the last committed batch. A truncation could make it the last batch of its epoch, which compaction must keep.
     const mayGo = committed.slice(0, -1).filter(({ key, baseOffset, tombstone }) => {
       const others = committed.filter((batch) => batch.key === key)
       if (others.at(-1)!.baseOffset > baseOffset) return true
@@ -396,7 +396,7 @@ class Schedule {
     return node.core !== undefined
   }
 
-  // Healing
+  // Liveness phase
 
   heal(): void {
     const { cluster } = this
@@ -413,7 +413,7 @@ class Schedule {
       cluster.settle()
       if (haveReplicasConverged(cluster)) {
         checkNothingLost(cluster)
-        // Skip this check after accepted loss, because the records that superseded a compacted log's survivors may be lost.
+        // Deleted keys may legitimately reappear after accepted data loss, so check for them only if no loss was accepted.
         if ((this.#losses?.era ?? 0) === 0) checkNoDeletedKeyReappears(cluster)
         return
       }

@@ -13,7 +13,7 @@ export function lead(cluster: Cluster, id: number, except: readonly number[] = [
   if (cluster.core(id).role !== 'leader') throw new Error(`${id} is not elected`)
 }
 
-/** Elects the node, then drops its messages so that no other node learns of it. */
+/** Elects the node, then drops all in-flight messages so that no other node learns of the new leader. */
 export function electUnannounced(cluster: Cluster, id: number): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)
@@ -47,7 +47,7 @@ export function deliverAll(cluster: Cluster, wanted: Parameters<Cluster['inFligh
   for (const envelope of cluster.inFlight(wanted)) cluster.deliver(envelope)
 }
 
-/** Law R2, thesis 3.8: two candidates of one term, and a voter that restarts between them. */
+/** Two candidates of the same term ask one voter for its vote, and the voter restarts between the requests (law R2, thesis 3.8). */
 export function voterRestarts(cluster: Cluster): void {
   cluster.connectAll()
   cluster.tick(1)
@@ -79,7 +79,7 @@ export function figure37(cluster: Cluster): void {
   cluster.start(1)
   for (const id of [2, 3, 4]) cluster.connect(1, id)
   electUnannounced(cluster, 1)
-  // The entry of epoch 1 reaches node 3, the start of epoch 3 does not.
+  // Deliver the entry of epoch 1 to node 3, but withhold the start of epoch 3.
   cluster.sync(1)
   for (let turns = 0; turns < 4; turns++) {
     cluster.pump(1, { messages: 1 })
@@ -100,7 +100,10 @@ export function figure37(cluster: Cluster): void {
   lead(cluster, 5, [1, 2])
 }
 
-/** Law R2: a late acknowledgement, combined with a vote that compares only the durable log end. */
+/**
+ * A follower syncs an entry and a vote for a new candidate together. Acknowledging the entry to the old leader could then lose it
+ * (law R2).
+ */
 export function acknowledgedLate(cluster: Cluster): void {
   electFirstNode(cluster)
   cluster.cut(1, 3)
@@ -126,7 +129,7 @@ export function acknowledgedLate(cluster: Cluster): void {
   deliverAll(cluster, { from: 2, to: 3 })
 }
 
-/** Law R5: node 4 forgets its vote in epoch 2, and is healed while that candidate is still collecting votes. */
+/** Node 4 votes in epoch 2, loses its state, and rejoins while the candidate is still collecting votes (law R5). */
 export function forgottenVote(cluster: Cluster): void {
   electFirstNode(cluster)
   const { nowMs } = cluster
@@ -175,7 +178,7 @@ export function forgottenCandidacy(cluster: Cluster): void {
   cluster.start(2)
   cluster.connect(1, 2)
   cluster.connect(1, 3)
-  // Node 2 heals without the batch, which the leader then commits with node 3.
+  // Let node 2 recover without sending it the batch. The leader commits the batch with node 3 afterwards.
   for (let turns = 0; turns < 8; turns++) {
     cluster.pump(1, { messages: 1, batches: 0 })
     for (const envelope of cluster.network.inFlight.slice()) cluster.deliver(envelope)

@@ -1,4 +1,4 @@
-// A harness that drives one replica event by event, for faults that tests of whole groups rarely show because the other replicas mask them.
+// A harness that drives a single replica event by event, to catch bugs that the other replicas would mask in a test of a whole group.
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLocalLogStartOffset, asNodeId, asOffset } from '../../base/brand.ts'

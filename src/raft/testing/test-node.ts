@@ -55,7 +55,7 @@ export class TestNode {
   /** Simulates a full disk: the node defers appends that carry batches. */
   full = false
   wantsPump = false
-  /** Scratch state for variants. */
+  /** State that the injected bugs in `variants.ts` keep between their hooks. */
   readonly claimedVotes = new Map<LeaderEpoch, NodeId>()
   lastAck: LastAck | undefined
   candidacy = 0

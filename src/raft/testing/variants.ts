@@ -1,6 +1,6 @@
-// Planted bugs, which prove that the invariants and schedules detect real faults. Each variant alters the inputs or outputs of a
-// correct core to imitate a broken one. Most are `blind`: they are detected by their effect on the log alone, without the checks on
-// outgoing messages.
+// Injected bugs, used to check that the invariants and schedules detect real faults. Each one alters the inputs or outputs of a
+// correct Raft core to imitate a broken one. Most set `blind`, which turns off the checks on outgoing messages, so that the bug must
+// be detected by its effect on the log.
 
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type NodeId, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -10,7 +10,7 @@ import type { Cluster } from './cluster.ts'
 import type { TestNode, PlantedRaftBug } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 
-/** A round number high enough to apply to any return of a suspect. */
+/** A round number so high that a follower never rejects the `ClearSuspectRequest` as outdated. */
 const ALWAYS = 2 ** 32 - 1
 
 const before = ({ accepted }: TestNode, offset: Offset): Position => {
@@ -66,7 +66,7 @@ export const votesByOffset: PlantedRaftBug = {
     isVote(message) ? judged(node, message, message.end.offset >= node.accepted.end.offset) : message,
 }
 
-/** Violates thesis 3.6.2 (figure 3.7). */
+/** Violates thesis 3.6.2 (figure 3.7): commits entries of an old epoch as soon as a majority holds them. */
 export const commitsOldEpochs: PlantedRaftBug = {
   name: 'commits entries of an old epoch by counting',
   focus: { crash: 3, time: 4, partition: 4, damage: 0, distrust: 0, append: 0.5 },
@@ -150,7 +150,10 @@ const late = {
 
 export const acknowledgesLate: PlantedRaftBug = { ...late, name: 'acknowledges after a change of term' }
 
-/** Combines two deviations that are each safe alone. Late acknowledgements are forbidden because of this combination. */
+/**
+ * Acknowledges after a term change and also compares only durable log ends when voting. Each is safe alone, but together they lose
+ * data.
+ */
 export const acknowledgesLateVotesByDurableEnd: PlantedRaftBug = {
   ...late,
   name: 'acknowledges after a change of term, and votes by the durable end',
@@ -159,7 +162,7 @@ export const acknowledgesLateVotesByDurableEnd: PlantedRaftBug = {
     isVote(message) ? judged(node, message, comparePositions(message.end, node.durable.end) >= 0) : message,
 }
 
-/** Violates law R5: a replica that lost its state is not marked as a suspect. */
+/** Violates law R5: a replica that lost its state keeps voting as if it were intact. */
 export const unnoticedDamage: PlantedRaftBug = {
   name: 'takes part after damage as if nothing had been lost',
   blind: true,
@@ -167,7 +170,7 @@ export const unnoticedDamage: PlantedRaftBug = {
   damaged: (state) => ({ ...state, suspect: false }),
 }
 
-/** Violates law R5: heals a suspect before the commit has been confirmed without it. */
+/** Violates law R5: trusts a damaged replica again before the other replicas have confirmed that they hold the commit. */
 export const healsSuspectImmediately: PlantedRaftBug = {
   name: 'takes a suspect replica for whole at its first acknowledgement',
   focus: { crash: 2, time: 2, damage: 6 },
@@ -182,8 +185,8 @@ export const healsSuspectImmediately: PlantedRaftBug = {
 }
 
 /**
- * Violates law R5: heals a suspect once a majority confirms, without waiting for every voter. A forgotten vote in a later epoch then
- * loses data.
+ * Violates law R5: trusts a damaged replica again once a majority has responded, instead of every voter. A vote that the replica
+ * forgot can then elect a leader that lacks committed data.
  */
 export const healsSuspectByMajority: PlantedRaftBug = {
   name: 'takes a suspect replica for whole before every other voter answered',
@@ -215,7 +218,7 @@ export const countsVotesOfOldCandidacy: PlantedRaftBug = {
   incoming: (node, message) => (message.kind === 'vote-grant' ? { ...message, candidacy: node.candidacy } : message),
 }
 
-/** Violates law R10: does not reset a follower that missed removed tombstones, so it keeps the deleted keys. */
+/** Violates law R10: a follower that missed compacted tombstones is not reset, and so keeps deleted keys. */
 export const continuesAcrossTombstones: PlantedRaftBug = {
   name: 'continues across removed tombstones',
   focus: { compact: 30, append: 2, cut: 2, partition: 2, damage: 0, distrust: 0, 'log-start': 0 },
@@ -225,8 +228,8 @@ export const continuesAcrossTombstones: PlantedRaftBug = {
 }
 
 /**
- * Violates law R10: resets a log that holds the `keep` position, although a commit may rely on it and the leader acted on a stale
- * response.
+ * Violates law R10: a follower resets its log on every install, even if it holds the `keep` position and a commit may depend on its
+ * log.
  */
 export const resetsLogUnconditionally: PlantedRaftBug = {
   name: 'begins its log anew though it holds what the leader asks for',

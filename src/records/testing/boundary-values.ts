@@ -1,4 +1,4 @@
-// Test support: the 64-bit values at which arithmetic with numbers goes wrong, and batches with any header fields.
+// Test support: 64-bit boundary values that JavaScript numbers mishandle, and a builder of batches with arbitrary header fields.
 
 import * as header from '../batch-header.ts'
 import { sealBatch } from '../build.ts'
@@ -44,7 +44,7 @@ export interface ForeignBatch {
   readonly codec?: Codec
 }
 
-/** A batch as another system may have stored it, with a valid CRC. */
+/** Builds a batch with a valid CRC but otherwise unchecked fields, as another system might have stored it. */
 export function foreignBatch(batch: ForeignBatch): Uint8Array {
   const { records, codec = 'none' } = batch
   const base = records[0]!.timestamp
@@ -55,7 +55,7 @@ export function foreignBatch(batch: ForeignBatch): Uint8Array {
       encodeBigIntVarlong(BigInt(offsetDelta ?? index)),
       Uint8Array.of(2, key),
       encodeBigIntVarlong(BigInt(valueBytes)),
-      // The value, and the number of headers.
+      // An all-zero value, followed by a header count of 0.
       new Uint8Array(Math.max(valueBytes, 0) + 1),
     ])
     return Buffer.concat([encodeBigIntVarlong(BigInt(body.length)), body])
@@ -78,8 +78,8 @@ export function foreignBatch(batch: ForeignBatch): Uint8Array {
 const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
 
 /**
- * Describes a non-transactional batch with a boundary value or the default in each field. `choices` are natural numbers (see
- * `BOUNDARY_BATCH_CHOICES`).
+ * Returns a non-transactional batch description in which each field has a boundary value or its default. `choices` are random
+ * non-negative integers that select the values.
  */
 export function boundaryValueBatch(choices: readonly number[]): ForeignBatch {
   let next = 0
@@ -101,5 +101,5 @@ export function boundaryValueBatch(choices: readonly number[]): ForeignBatch {
   }
 }
 
-/** How many choices `boundaryValueBatch` needs, as constraints of a generated array. */
+/** The array length constraints for generating the `choices` of `boundaryValueBatch`. */
 export const BOUNDARY_BATCH_CHOICES = { minLength: 29, maxLength: 29 }

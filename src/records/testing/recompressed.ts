@@ -5,10 +5,7 @@ import { sealBatch } from '../build.ts'
 import { codecId, codecOf, compress, decompress, UNCOMPRESSED_BYTES_MAX, type Codec } from '../codecs.ts'
 import { BadBatchError } from '../read.ts'
 
-/**
- * The batch at `at` with its records in another codec: a new batch, the rest of the header kept. The batch must have been
- * validated. `level` as in `compress`. Throws BadBatchError if it does not decompress after all.
- */
+/** Returns a copy of the already validated batch at `at`, recompressed with `codec`. Throws BadBatchError if it cannot be decompressed. */
 export function recompressed(
   bytes: Uint8Array,
   at: number,

@@ -54,7 +54,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   /** While set, appends are rejected with this reason. */
   refuseWith: AppendRejection | undefined
   handsOver = false
-  /** Set to false to simulate a feature level at which replicas cannot release local records yet. */
+  /** Set to false to simulate a feature level without tiered storage, at which `release` deletes nothing. */
   releases = true
   tombstonesRemovedBelow = asOffset(0)
   tombstonesKeptFrom = asOffset(0)
@@ -111,8 +111,8 @@ export class ReplicatedLogDouble implements ReplicatedLog {
   }
 
   /**
-   * Follower only. Resets the log, as a leader does that has removed the tombstones below this offset (law R10). The commit is reset
-   * too.
+   * Follower only. Empties the log and resets the commit, as happens when the leader has compacted away tombstones below this offset
+   * that the follower never received (law R10).
    */
   beginAnew(tombstonesRemovedBelow: Offset): void {
     assert(this.#role.kind === 'follower', 'a leader never begins its log anew')
@@ -302,7 +302,7 @@ const minOf = (a: Offset, b: Offset): Offset => (a < b ? a : b)
 /** A `LogHost` of log doubles. Every log leads at once, and the test can look it up by id. */
 export class LogHostDouble implements LogHost {
   readonly nodeId: NodeId
-  /** Empty by default, like a node that was not registered when the topics were created. */
+  /** Empty by default, as for a node that had not registered its directory when the topics were created. */
   directoryId = ''
   formatLevel = KNOWN_LEVELS.max
   storageFull = false

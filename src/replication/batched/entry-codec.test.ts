@@ -12,7 +12,7 @@ import { GroupIndex } from './group-index.ts'
 const fromHex = (text: string) => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 const keyOf = (id: string) => new TextEncoder().encode(id)
 
-// Fixtures of feature level 13. They never change.
+// The wire bytes as of feature level 13. Released builds depend on them, so they must never change.
 const ACK = fromHex('02 03 742d30 00000007 fffffffe 0000000000000005 0000010000000000 0000010000000009')
 const APPEND_HEAD = fromHex(
   '01 03 742d30 00000007 fffffffe 0000000000000005 0000010000000000 0000000000000008 00000051',

@@ -93,7 +93,7 @@ export interface FrameEntry {
   readonly bytes: Uint8Array
 }
 
-/** Throws ProtocolError. */
+/** Decodes the entry that begins at `at`. Throws ProtocolError. */
 export function readEntry(frame: Uint8Array, at: number): FrameEntry {
   const type = frame[at]
   const keyAt = at + KEY_AT

@@ -1,4 +1,4 @@
-// Which planned appends a leader can serve from the batches of this turn.
+// Tests which appends a leader can build from the batches of the current event loop turn, without reading its log.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

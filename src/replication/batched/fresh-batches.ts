@@ -6,7 +6,10 @@ import type { Position } from '../../base/position.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import type { BatchRun } from './entry-codec.ts'
 
-/** A larger run is cheaper in its own frame, which is not copied and is checksummed once for all followers. */
+/**
+ * The most bytes that are copied into a batched frame. More are cheaper to send in a separate frame, which needs no copy and is
+ * checksummed once for all followers.
+ */
 const RUN_BYTES_MAX = 32 << 10
 
 export class FreshBatches implements BatchRun {
@@ -22,14 +25,14 @@ export class FreshBatches implements BatchRun {
     this.end = end
   }
 
-  /** Adds the next append of the same epoch. */
+  /** Adds the batches of the next append, which must be in the same epoch. */
   add(batches: Uint8Array, end: Position): void {
     this.chunks.push(batches)
     this.bytes += batches.length
     this.end = end
   }
 
-  /** Whether these are exactly the planned batches, and small enough to copy. */
+  /** Whether these batches cover exactly the offsets of the planned append, and are small enough to copy. */
   canServe({ from, below }: AppendPlan): boolean {
     return from === this.from && below === this.end.offset && this.bytes <= RUN_BYTES_MAX
   }

@@ -29,7 +29,7 @@ export class ByteRateLimiter {
     return this.#tokens < 0 ? 0 : Math.max(GRANT_BYTES_MIN, Math.floor(burst))
   }
 
-  /** A negative number is a refund. */
+  /** Takes the bytes from the bucket. A negative number returns them. */
   charge(bytes: number): void {
     this.#tokens -= bytes
   }

@@ -13,7 +13,7 @@ const [one, four] = [asNodeId(1), asNodeId(4)]
 const log = asLogId('t-0')
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
-/** The node under test is both caller and callee. `sent`: method, request and response of each call. */
+/** Creates an RPC transport that calls itself. `sent` records the method, request and response of each call. */
 function loopback() {
   const handlers = new Map<number, CallHandler>()
   const sent: [number, string, string][] = []

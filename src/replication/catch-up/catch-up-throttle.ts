@@ -21,7 +21,7 @@ const BUSY = { windowBytes: 1 << 20, appendBytes: 256 << 10 }
 const BUSY_MS = 200
 const POLL_MS = 10
 const CREDIT_BYTES_MAX = 8 << 20
-/** Unused credit expires, so that it cannot outlast a lowered rate. */
+/** Unused credit expires after this long, so that a lowered rate takes effect quickly. */
 const CREDIT_LIFETIME_MS = 200
 const CREDIT_TIMEOUT_MS = 1_000
 
@@ -31,8 +31,8 @@ const byteCount = binaryBody(
 )
 
 /**
- * Requests credit from a throttled follower's node. The request is the sender's overdraft, and the response its credit (0: retry
- * later).
+ * Asks a throttled follower's node how many bytes may be sent to it. The request reports the bytes sent beyond the last grant. The
+ * response is the new grant, or 0 to retry later.
  */
 export const CATCH_UP_CREDIT_RPC = defineRpc({
   name: 'CATCH_UP_CREDIT',
@@ -84,7 +84,7 @@ interface Turn {
 interface Receiver {
   readonly nodeId: NodeId
   inFlightBytes: number
-  /** A negative value is an overdraft, which the next request reports. */
+  /** The bytes that the receiver still allows. Negative if more was sent, which the next credit request reports. */
   creditBytes: number
   creditUntilMs: number
   isAskingForCredit: boolean
@@ -93,14 +93,14 @@ interface Receiver {
 
 export class CatchUpThrottle {
   config: ThrottleConfig = { rate: () => Number.MAX_SAFE_INTEGER, sidesOf: () => UNTHROTTLED }
-  /** Set by every append of a producer, and cleared here. */
+  /** Set on every append of a producer. The throttle clears it when it checks whether the node is busy. */
   hasProduced = false
   readonly #options: CatchUpThrottleOptions
   readonly #outgoing: ByteRateLimiter
   readonly #toLearners: ByteRateLimiter
   readonly #incoming: ByteRateLimiter
   readonly #receivers = new Map<NodeId, Receiver>()
-  /** The waiter that is being served, which may bypass the queue once. */
+  /** The waiter whose `retry` callback is running. Its first `acquire` call bypasses the queue. */
   #turn: Turn | undefined
   #busyUntilMs = -Infinity
   #sentBytes = 0
@@ -121,12 +121,15 @@ export class CatchUpThrottle {
     })
   }
 
-  /** The total since the process started. */
+  /** The bytes sent through this throttle since the process started. */
   get sentBytes(): number {
     return this.#sentBytes
   }
 
-  /** Returns a permit, or undefined and calls `retry` when it is this caller's turn. A caller must reuse one `retry` function per node. */
+  /**
+   * Returns a permit to send. If there is none, returns undefined and calls `retry` later, when the caller may try again. Pass the
+   * same `retry` function each time, because it identifies the caller in the queue.
+   */
   acquire(to: NodeId, sides: ThrottledSides, retry: Waiter): CatchUpPermit | undefined {
     const receiver = this.#receiver(to)
     const turn = this.#turn?.waiter === retry ? this.#turn : undefined
@@ -222,7 +225,7 @@ export class CatchUpThrottle {
         if (receiver.creditBytes > 0) this.#serveSoon()
       })
       .catch((error: unknown) => {
-        // The next poll asks again.
+        // A failed RPC is ignored, because the next poll requests credit again.
         if (!(error instanceof CallError)) failed('a request for catch-up credit', error)
       })
       .finally(() => (receiver.isAskingForCredit = false))
@@ -246,7 +249,7 @@ export class CatchUpThrottle {
   }
 
   #serve(): void {
-    // A receiver that was served moves to the end, since all of them share the leader's rate.
+    // Move each served receiver to the end of the map, so that receivers take turns at the leader's shared rate limit.
     for (const receiver of [...this.#receivers.values()]) {
       if (!this.#serveQueue(receiver)) continue
       this.#receivers.delete(receiver.nodeId)
@@ -255,7 +258,10 @@ export class CatchUpThrottle {
     }
   }
 
-  /** Returns true if a waiter got a permit. A refused waiter keeps its place, and one that requests nothing leaves the queue. */
+  /**
+   * Lets each waiter retry, and returns true if any got a permit. A refused waiter keeps its place in the queue, and a waiter that no
+   * longer calls `acquire` is removed.
+   */
   #serveQueue(receiver: Receiver): boolean {
     const { waiters } = receiver
     let hasGranted = false

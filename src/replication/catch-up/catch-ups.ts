@@ -18,7 +18,7 @@ const catchUp = json.object({
   leader: json.nodeId,
   /** The learner. */
   nodeId: json.nodeId,
-  /** Includes what the learner skipped because tiered storage has it. */
+  /** The bytes that the learner has, including those it skipped because they are in tiered storage. */
   bytesDone: json.number,
   /** The size of the leader's local log. */
   bytesTotal: json.number,
@@ -61,7 +61,7 @@ export class CatchUpReporter {
 export interface CopiedBytes {
   readonly baseOffset: Offset
   readonly bytes: number
-  /** The bytes below this offset are an estimate. */
+  /** The offset at which exact counting began. Bytes below it are estimated. */
   readonly countedFrom: Offset
 }
 
@@ -83,7 +83,10 @@ export function withCopied(
   return { ...copied, baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
 }
 
-/** Estimates the log's bytes above `from`. Records in a segment are assumed equal in size, unless `copied` has counted that segment. */
+/**
+ * Estimates the log's bytes above `from`. Within a segment, records are assumed equal in size, unless `copied` has a byte count for
+ * that segment.
+ */
 export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: CopiedBytes): number {
   let sum = 0
   for (const { baseOffset, endOffset, bytes } of segments) {

@@ -1,6 +1,6 @@
-// Schedules disk reads for lagging replicas. Only a few run at a time, so that catch-up never starves commits, and the replica
-// furthest behind goes first. Periodically the longest waiter goes first instead, because replicas far behind keep coming back and
-// would starve one with little lag.
+// Schedules disk reads for lagging replicas. Only a few run at a time, so that catch-up never starves commits. The replica furthest
+// behind normally goes first. Every few reads the longest-waiting one goes first instead, so that a replica with little lag is not
+// starved.
 
 const CONCURRENT_MAX = 2
 const LONGEST_WAITING_EVERY = 4
@@ -12,7 +12,7 @@ interface PendingRead {
 
 export class CatchUpReadScheduler {
   #running = 0
-  /** The number of choices made between several waiting reads. */
+  /** Counts the times that a read was picked from several waiting ones. */
   #chosen = 0
   readonly #waiting: PendingRead[] = []
 

@@ -42,7 +42,7 @@ export class IncomingInstall {
     adopted.catch((error: unknown) => node.failed(`the snapshot of ${stored.id}`, error))
   }
 
-  /** Adds a chunk, and returns the snapshot if it is now complete. A chunk that does not continue the current snapshot discards it. */
+  /** Adds a chunk, and returns the snapshot once it is complete. An out-of-sequence chunk discards the partial snapshot. */
   #addChunk(from: NodeId, message: InstallRequest, piece: Uint8Array): Uint8Array | undefined {
     const part = message.snapshot
     if (part === undefined) return undefined

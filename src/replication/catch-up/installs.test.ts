@@ -210,7 +210,7 @@ function hasNothing(group: LoneGroup): void {
   group.receive(3, { ...mismatch, logStart: asOffset(0) })
 }
 
-/** Pumps the group until it has looked up a snapshot and sent it. */
+/** Calls `pump` until the group has looked up and sent a snapshot, and returns the messages sent. */
 async function pumped(group: LoneGroup): Promise<string[]> {
   group.group.pump()
   await nextTurns(3)

@@ -114,7 +114,7 @@ test('a learner whose node cannot read the bucket is not told to skip it', async
     lone.receive(4, { kind: 'mismatch', term: lone.raft.term, prev: lone.raft.end, ...empty })
     lone.group.pump()
     await new Promise((resolve) => setImmediate(resolve))
-    // An install above the local start waits for a committed producer snapshot.
+    // The learner is deferred while the leader has no committed producer snapshot for the offset at which the learner would start.
     assert.equal(lone.raft.followers.get(four)?.state === 'deferred' ? 'deferred' : 'append', kind)
   }
 })

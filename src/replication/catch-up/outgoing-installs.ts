@@ -1,8 +1,8 @@
-// The leader's side of one group's snapshot installs (law R10). A follower that must restart at the leader's first offset is sent a
-// snapshot of the state below it. The chunks use the data lane, so that they never delay a heartbeat or a vote.
+// The leader's side of one group's snapshot installs (law R10). A follower that must restart its log at the leader's first offset is
+// sent a snapshot of the state below that offset. The chunks use the data lane, so that they never delay a heartbeat or a vote.
 //
-// The snapshot was taken at a committed position. The follower cannot be elected before its log contains that position, and from then
-// on the snapshot is valid there.
+// The snapshot was taken at a committed position. The follower cannot be elected until its log contains that position, and from then
+// on the snapshot is valid for its log.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
@@ -47,7 +47,10 @@ export class OutgoingInstalls {
     this.#options = options
   }
 
-  /** Whether the peer's build can read the install. Older builds know neither configurations nor logs that begin above their log start. */
+  /**
+   * Whether the follower's build can decode this install. Older builds support neither voter configurations nor a local log that
+   * begins above the log start offset.
+   */
   isReadable(to: NodeId, { begin, logStart, epochs }: InstallPlan): boolean {
     if (hasConfiguration(epochs)) return this.#options.node.knowsLevel(to, Level.MEMBERSHIP)
     return begin === logStart || this.#options.node.knowsLevel(to, Level.TIERS)
@@ -111,16 +114,17 @@ export class OutgoingInstalls {
   }
 
   /**
-   * Finds the newest committed snapshot at or above the follower's first offset. A leader that has just started knows no commit yet,
-   * so it falls back to the oldest, which was committed when the local start moved (see `storage/log/snapshots.ts`). Returns
-   * undefined if the install must wait for a snapshot.
+   * Finds the newest committed snapshot at or above the follower's first offset. A leader that has just started does not know the
+   * commit yet, so it uses the oldest snapshot, which must have been committed before older records were deleted (see
+   * `storage/log/snapshots.ts`). Returns undefined if the install must wait for a snapshot.
    */
   async find({ begin }: InstallPlan): Promise<SnapshotTransfer['found']> {
     const { stored, raft, snapshotWanted } = this.#options
     const { held, read } = await stored.snapshots.survey()
     const usable = held.filter(({ offset }) => offset >= begin)
     const committed = usable.filter((at) => comparePositions(at, raft.commit) <= 0)
-    // The oldest is not known to be committed if a learner begins above this replica's local start.
+    // Use the oldest snapshot as a fallback only if the follower begins at or below this replica's first offset. A snapshot for a
+    // later offset may be uncommitted.
     const oldest = begin <= Math.max(stored.localStart, raft.logStart) ? usable.slice(0, 1) : []
     for (const at of new Set([...committed.toReversed(), ...oldest])) {
       const snapshot = await read(at)

@@ -1,5 +1,5 @@
-// Lets a learner of a tiered partition skip the records that are in tiered storage (KIP-1023). Its log begins at the end of the
-// committed manifest, but only after its own node has verified the skipped objects, the same proof that a replica needs to delete
+// Lets a learner of a tiered partition skip the records that are in tiered storage (KIP-1023). The learner's log then begins at the
+// end of the committed manifest. Its node must first verify that it can read the skipped objects, as a replica does before it deletes
 // local segments (law R10). If the node cannot read them, the learner copies the leader's whole local log.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
@@ -10,7 +10,7 @@ import type { RpcTransport } from '../../peers/rpc.ts'
 import type { SegmentRange } from '../../storage/store.ts'
 import { readLogRange, writeLogRange } from '../group/group-id.ts'
 
-/** Generous, because the learner reads a part of each object. */
+/** The RPC timeout is long, because the learner reads part of every object in the range. */
 const TIMEOUT_MS = 60_000
 const NOT_OPEN = -1
 

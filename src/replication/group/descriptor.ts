@@ -1,11 +1,11 @@
-// Encodes the descriptor that a replica's creation record stores permanently (law R7): the group's initial voters, each a node and
-// its data directory (law R6). Storage treats it as opaque bytes.
+// Encodes the descriptor that is stored permanently when a replica is created (law R7). It lists the group's initial voters, each as
+// a node and its data directory (law R6). Storage treats the descriptor as opaque bytes.
 
 import { asNodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 
 export interface RaftConfiguration {
-  /** In preferred order. */
+  /** In order of preference for leadership. */
   readonly voters: readonly Voter[]
   /** Set only for the metadata log. Fixed when the cluster forms. */
   readonly clusterId?: string

@@ -1,4 +1,5 @@
-// Tests how a leader treats lagging followers: which are throttled, when a learner verifies tiered storage, and which learners it feeds.
+// Tests how a leader treats lagging followers: which are throttled, when a learner verifies tiered storage, and which learners are
+// sent records.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

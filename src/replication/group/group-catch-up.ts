@@ -27,7 +27,7 @@ export interface GroupCatchUpOptions {
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
   readonly followers: FollowerTracker
-  /** As `GroupListener.remoteEnd`. */
+  /** See `GroupListener.remoteEnd`. */
   readonly remoteEnd: () => Offset | undefined
   /** Called when there may be something to send. */
   readonly ready: () => void
@@ -39,7 +39,7 @@ interface Learner {
   readonly meter: RateMeter
   /** The offset up to which the learner's node has verified tiered storage. */
   remoteStart: Offset | 'unknown' | 'asking'
-  /** Counted during catch-up, because offsets are a poor measure of bytes when record sizes differ. */
+  /** The bytes copied so far. They are counted, because offsets are a poor measure of progress when record sizes differ. */
   copied: CopiedBytes | undefined
 }
 
@@ -60,27 +60,32 @@ export class GroupCatchUp {
     const sides = node.throttle.config.sidesOf(group, to)
     if (followers.isLearner(to)) {
       const learner = this.#learner(to)
-      // The first append is a guess, which the learner rejects if it has less.
+      // Re-estimate if this append starts below the counted range. The leader's first append only guesses the learner's log end,
+      // which may be lower.
       if (learner.copied === undefined || from < learner.copied.countedFrom) {
         learner.copied = estimateCopiedBytes(stored.segments(), from)
       }
       return { ...sides, reassignment: true }
     }
     if (!sides.leader && !sides.follower) return undefined
-    // Producers would wait for the throttle if commits needed this voter.
+    // Throttle a voter only if the other voters form a caught-up majority. Otherwise commits, and thus producers, would wait for the
+    // throttle.
     const isSpare = followers.voterSet.hasQuorum(
       (voter) => voter === node.nodeId || followers.isCaughtUp(voter, CAUGHT_UP_MS),
     )
     return isSpare ? sides : undefined
   }
 
-  /** Discards the learner's byte count, because appends without a permit are not reported to `acknowledged`. */
+  /** Discards the learner's count of copied bytes, which would become wrong because unthrottled appends are not counted. */
   #uncounted(to: NodeId): undefined {
     const learner = this.#learners.get(to)
     if (learner !== undefined) learner.copied = undefined
   }
 
-  /** Returns the local log bounds from which the follower's appends are planned. Undefined while a learner is verifying tiered storage. */
+  /**
+   * Returns the part of the local log to replicate to this follower. Undefined while a learner is still verifying which records it
+   * can skip thanks to tiered storage.
+   */
   bytesFor(to: NodeId): LocalLogBounds | undefined {
     const { stored, followers, remoteEnd } = this.#options
     if (!followers.isLearner(to)) return stored

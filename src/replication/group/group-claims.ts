@@ -29,7 +29,10 @@ export class LeadershipAnnouncer {
     return true
   }
 
-  /** Publishes the replica's epoch. Call it before the replica acts in a higher epoch, so that no read quorum counts it wrongly. */
+  /**
+   * Publishes the replica's epoch. Call this before the replica acts in a higher epoch, so that the old leader no longer counts it
+   * towards a read quorum.
+   */
   publishEpoch(epoch: LeaderEpoch | undefined): void {
     if (epoch === this.#publishedEpoch) return
     this.#publishedEpoch = epoch

@@ -198,7 +198,7 @@ test('non-ascending epoch starts, and an invalid epoch, offset or flag, are reje
   assert.throws(() => decoded(reply.with(-1, 2)), ProtocolError)
 })
 
-/** A fixture of feature level 6. */
+/** The wire bytes, as of feature level 6, of an install whose log begins above the log start offset. */
 const INSTALL_ABOVE =
   '0f0007746f7069632d300000000600000000000000040000000000000009000000060000000000000009' +
   '000000000000000200000002000000010000000000000000000000060000000000000008010000000600' +
@@ -220,7 +220,10 @@ test('an install of a log that begins above its log start keeps its wire format'
   assert.throws(() => decoded(below), /a log from 4/)
 })
 
-/** As of feature level 12: epoch 1 without a configuration, 4 and 5 with 1,2 -> 1,3, and 6 with 1,3. */
+/**
+ * The wire bytes, as of feature level 12, of four epoch starts: epoch 1 has no configuration, epochs 4 and 5 are joint ({1,2} to
+ * {1,3}), and epoch 6 has {1,3}.
+ */
 const STARTS_WITH_VOTERS =
   '00000004' +
   '00000001000000000000000000' +

@@ -48,9 +48,12 @@ const KINDS = {
   'higher-term': 13,
 } as const satisfies { readonly [K in Message['kind']]: number }
 
-/** From `Level.TIERS` on: an install of a log that begins above its log start. */
+/** From `Level.TIERS` on: an install whose local log begins above the log start offset, because earlier records are in tiered storage. */
 const INSTALL_ABOVE = 15
-/** From `Level.MEMBERSHIP` on: messages whose epoch starts carry configurations. This install always includes the log's first offset. */
+/**
+ * From `Level.MEMBERSHIP` on: an append and an install whose epoch starts carry voter configurations. That install always encodes
+ * `begin`.
+ */
 const APPEND_WITH_VOTERS = 16
 const INSTALL_WITH_VOTERS = 17
 
@@ -79,7 +82,7 @@ export function groupFrame(group: LogId, message: Message, bytes?: readonly Uint
   return writer.finish()
 }
 
-/** `bytes` is an append's batches, sent instead of `message.batches`, or an install's snapshot chunk. */
+/** Writes one message. `bytes` holds an append's batches (`message.batches` is ignored), or an install's snapshot chunk. */
 export function encodeGroupMessage(
   writer: Writer,
   group: LogId,
@@ -150,7 +153,7 @@ export function encodeGroupMessage(
   }
 }
 
-/** Throws ProtocolError. Batch sizes are not limited here, because the frame's size already was. */
+/** Decodes one message, or throws ProtocolError. Batch sizes need no check, because the transport has already limited the frame size. */
 export function decodeGroupMessage(reader: Reader): GroupMessage {
   const id = reader.uint8()
   const kind = KIND_OF.get(id)
@@ -252,7 +255,7 @@ export function parseWireBatches(bytes: Uint8Array): readonly WireBatch[] {
     }
     next = lastOffset + 1
     const batch = { baseOffset, nextOffset: asOffset(next), within: bytes, at, summary }
-    // Start with a one-element array, because there is usually one batch and an empty array reserves 17 elements when it grows.
+    // Allocate a one-element array for the usual single batch, because V8 reserves 17 elements on the first push to an empty array.
     if (batches === undefined) batches = [batch]
     else batches.push(batch)
     at += length

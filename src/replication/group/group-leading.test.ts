@@ -67,7 +67,6 @@ test('R5: a suspect follower is not in sync, even if the leader is new or the fo
   assert.deepEqual(lagging(group), [3])
   group.nowMs += 2_000
   assert.deepEqual(lagging(group), [3])
-  // The follower was cleared of suspicion, and acknowledges that.
   group.group.pump()
   group.ack(3)
   assert.deepEqual(lagging(group), [])

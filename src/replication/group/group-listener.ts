@@ -19,7 +19,7 @@ export interface GroupListener {
   snapshotWanted(): boolean
   /** Called when a snapshot from the leader has been stored durably. */
   onSnapshot(): void
-  /** Leader only. Tiered storage has the committed records from the local start up to this offset. Undefined if it has none of them. */
+  /** Leader only. Returns the offset up to which the committed local records are also in tiered storage, or undefined if none are. */
   remoteEnd?(): Offset | undefined
   /** Resolves with the offset up to which this node can read the range from tiered storage. Undefined if the partition is not open yet. */
   verifyRemote?(range: SegmentRange): Promise<Offset> | undefined

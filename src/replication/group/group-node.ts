@@ -33,15 +33,15 @@ export interface GroupNode {
   isUp(node: NodeId): boolean
   /** Whether the node's build supports this feature level. */
   knowsLevel(node: NodeId, level: number): boolean
-  /** Whether so many of these voters have full disks that no majority can accept records. */
+  /** True if so many of these voters have full disks that no majority can accept records. */
   lacksSpace(voters: VoterSet): boolean
   /** Whether the node is eligible to lead a new group. */
   mayLead(node: NodeId): boolean
   /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean
   /**
-   * Reserves space in this turn's batched frame to the node. Undefined if the node cannot read such frames or the lane is full; then
-   * use `send`.
+   * Reserves space in the batched frame that is sent to the node at the end of this event loop turn. Returns undefined if the node
+   * cannot read batched frames or the lane is full; use `send` instead.
    */
   addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined
   /** Schedules the group's `pump` for the end of this event loop turn. */
@@ -57,7 +57,7 @@ export interface GroupNode {
   established(group: RaftGroup): void
   /** Schedules the repair of a damaged replica (law R5). */
   heal(group: RaftGroup): void
-  /** Raises the data directory's feature level, after a leader's configuration has proved that the cluster has reached it. */
+  /** Raises the data directory's feature level. Called when a message from a leader shows that the cluster is already at that level. */
   raiseLevel(level: number): void
   /** Ends the process after a fatal error. */
   failed(what: string, error: unknown): never
@@ -67,7 +67,10 @@ export interface GroupOptions {
   readonly node: GroupNode
   readonly stored: StoredLog
   readonly descriptor: RaftConfiguration
-  /** If true, nothing waits for followers to learn of a commit, so it can travel with the next records instead of in its own message. */
+  /**
+   * If true, a commit notification may be piggybacked on the next append instead of being sent at once, because nothing on a follower
+   * waits for it.
+   */
   readonly commitMayWait?: boolean
   readonly listenerOf: (group: RaftGroup) => GroupListener
 }

@@ -13,12 +13,12 @@ import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'
 
-/** A change pauses appends until the new set holds the whole log, so its members must not be further behind than this. */
+/** The most that a new member may lag when a voter change starts, because appends pause until the new voters have the whole log. */
 const LAG_MS_MAX = 200
 
 export interface TargetVoterSet {
   readonly voters: readonly Voter[]
-  /** A later step has a higher id. */
+  /** Increases with each step of a reassignment. */
   readonly id: number
 }
 
@@ -41,11 +41,14 @@ export interface GroupPeersOptions {
 
 export class GroupPeers {
   readonly #options: GroupPeersOptions
-  /** The Raft core is notified when these peers go up or down. Notifying every group of every node would not scale. */
+  /**
+   * The peers whose up and down events are passed to this group's Raft core. Passing every node's events to every group would not
+   * scale.
+   */
   readonly #tracked = new Set<NodeId>()
-  /** Permanent learners, which apply whenever this replica leads. */
+  /** Learners that are independent of any reassignment. They are replicated to whenever this replica leads. */
   #permanentLearners: readonly Voter[] = []
-  /** The controller's current reassignment step. It and its learners are dropped when the leadership ends. */
+  /** The voter set that the controller wants next. It is forgotten, along with its learners, when this leadership ends. */
   #step: TargetVoterSet | undefined
   #learners: readonly Voter[] = []
 
@@ -71,7 +74,10 @@ export class GroupPeers {
     return this.#tracked.has(peer)
   }
 
-  /** Must be called before the Raft core encounters the node as a voter, learner, leader or candidate. */
+  /**
+   * Starts passing the peer's up and down events to the Raft core. Call this before the core sees the peer as a voter, learner,
+   * leader or candidate.
+   */
   track(peer: NodeId): void {
     if (this.#tracked.has(peer)) return
     const { node, step } = this.#options
@@ -80,8 +86,9 @@ export class GroupPeers {
   }
 
   /**
-   * Whether to accept messages from this peer. Law R6: a known node with another directory is a different replica. An unknown node is
-   * accepted, because it may belong to a configuration that has not reached this replica; the Raft core never counts it.
+   * Whether to accept messages from this peer. A known node with a different data directory is rejected, because it is a different
+   * replica (law R6). An unknown node is accepted, because it may be in a configuration that this replica has not received yet; the
+   * Raft core never counts such a node towards a quorum.
    */
   admits(peer: NodeId, directoryId: string): boolean {
     const known =
@@ -94,7 +101,7 @@ export class GroupPeers {
     this.#updateLearners()
   }
 
-  /** Leader only. Sets the reassignment step for this epoch. A step that is older than the current one is ignored. */
+  /** Leader only. Sets the voter set to move to in this epoch. A target with a lower id than the current one is ignored. */
   setStep(step: TargetVoterSet | undefined): void {
     if (step !== undefined && step.id < (this.#step?.id ?? 0)) return
     this.#step = step
@@ -102,7 +109,7 @@ export class GroupPeers {
     this.changeIfReady()
   }
 
-  /** Drops the step, because the next leadership takes its own from fresh metadata. */
+  /** Forgets the target voter set, because the next leader reads it from the current metadata. */
   leadershipEnded(): void {
     if (this.#step !== undefined) this.setStep(undefined)
   }

@@ -1,4 +1,4 @@
-// Encodes one group's messages for its peers: as entries of the turn's batched frame where possible, and otherwise as frames of their own.
+// Sends one group's messages to its peers: as entries of a shared, batched frame where possible, and otherwise as separate frames.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Message } from '../../raft/messages.ts'
@@ -28,7 +28,10 @@ export class GroupSender {
     this.#node.send(to, 'control', frame)
   }
 
-  /** Copies the batches into the batched frame. Returns false if it cannot, in which case the append needs an `AppendFrame`. */
+  /**
+   * Copies the append into the shared, batched frame. Returns false if that is not possible, and the caller must then send an
+   * `AppendFrame`.
+   */
   batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.BatchRun): boolean {
     if (!entry.isBatchableAppend(plan, fields)) return false
     const space = this.#node.addEntry(to, 'data', entry.appendBytes(this.key, run.bytes))

@@ -1,5 +1,5 @@
-// One replica of one Raft group. It carries out the effects of its core against storage and the network, in the order of law R2: term
-// and vote, then the log, then messages, then the listener.
+// One replica of a Raft group. It carries out the effects of the Raft core in the order that law R2 requires: save term and vote,
+// write the log, send messages, notify the listener.
 
 import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
@@ -87,7 +87,7 @@ export class RaftGroup {
     const followers = new FollowerTracker({ node, stored, raft: this.#raft })
     const parts = { node, group: this.id, stored, raft: this.#raft, followers }
     const again = (): void => node.markDirty(this)
-    // Handle it as if the follower had sent `deferred`.
+    // Pause replication to a follower by simulating a `deferred` message from it.
     const defer = (to: NodeId) => this.#stepMessage(to, { kind: 'deferred', term: this.#raft.term })
     this.followers = followers
     this.peers = new GroupPeers({
@@ -124,7 +124,7 @@ export class RaftGroup {
     stored.onDamage(() => this.#onDamage())
   }
 
-  /** Starts the replica. Separate from the constructor, so that its owner has registered it before the first callback. */
+  /** Starts the replica. Separate from the constructor, so that the caller can register the group before any callback runs. */
   start(): void {
     // Handle damage that was found while the log was opened, before the listener existed.
     if (this.stored.damage !== undefined) this.#onDamage()
@@ -148,7 +148,10 @@ export class RaftGroup {
     return this.#raft.voters.members
   }
 
-  /** False below the replica's floor, where it is only replaying a configuration that it knows to be outdated. */
+  /**
+   * True if this replica is the only voter. False while its log ends below `floor`, because the configuration in that part of the log
+   * is known to be outdated.
+   */
   get isSoleVoter(): boolean {
     const { voters, isVoter, floor, end } = this.#raft
     if (voters.nodes.length > 1 || !isVoter) return false
@@ -196,7 +199,7 @@ export class RaftGroup {
     this.#stepMessage(from, { kind: 'higher-term', term: epoch })
   }
 
-  /** The term, or undefined if this replica is suspect and so cannot guarantee that it did nothing in a higher one. */
+  /** The current term, or undefined if this replica may have lost state and so might have acted in a higher term. */
   get trustedEpoch(): LeaderEpoch | undefined {
     return this.#raft.suspect ? undefined : this.#raft.term
   }
@@ -214,21 +217,24 @@ export class RaftGroup {
     this.#node.markDirty(this)
   }
 
-  /** Law R5: discards a log that cannot be repaired in place. The replica is suspect until it has copied the leader's. */
+  /**
+   * Discards a log that cannot be repaired in place (law R5). The replica counts as having lost data until it has copied the leader's
+   * log.
+   */
   distrust(): void {
     const { role, voters, self } = this.#raft
     if (role === 'leader' || !canHealSuspect(voters, self)) return
     this.#step({ kind: 'distrust' })
   }
 
-  /** This replica's state, for an operator who may have to accept data loss. */
+  /** This replica's state, as reported to an operator who decides whether to accept data loss. */
   get lossState(): ReplicaReport {
     return lossReportOf(this)
   }
 
   /**
-   * Law R5: accepts the loss of whatever this suspect replica has forgotten. For `voters`, see `Judgement.reconfigure`. Returns false
-   * if that is not possible, or if the call must be repeated.
+   * Accepts that this replica has lost data, so that it may vote again (law R5). For `voters`, see `LossJudgement.reconfigure`.
+   * Returns false if that is not possible, or if the call must be repeated.
    */
   acceptLoss(term: LeaderEpoch, voters?: readonly Voter[]): boolean {
     const events = acceptanceEvents(this, this.#node, term, voters)
@@ -240,7 +246,7 @@ export class RaftGroup {
     this.#step({ kind: 'transfer', to, urgent: this.#isDamaged, nowMs: this.#now() })
   }
 
-  /** Handles a message from a node that `peers` admits. */
+  /** Handles a Raft message. The caller has already checked the sender with `peers.admits`. */
   receive(from: NodeId, { message, bytes }: Omit<GroupMessage, 'group'>): void {
     if (this.#closed) return
     this.peers.track(from)
@@ -313,12 +319,15 @@ export class RaftGroup {
     return this.#catchUp.describe()
   }
 
-  /** As `GroupListener.verifyRemote`. */
+  /** See `GroupListener.verifyRemote`. */
   verifyRemote(range: SegmentRange): Promise<Offset> | undefined {
     return this.#listener.verifyRemote?.(range)
   }
 
-  /** Defers an append because the disk is full or the directory is below the feature level. The follower still learns who the leader is. */
+  /**
+   * Asks the leader to retry an append later, because the disk is full or the directory is below the feature level. The append is
+   * still processed without its content, so that this follower learns who leads.
+   */
   #defer(from: NodeId, append: AppendRequest<WireBatch>): void {
     this.#stepMessage(from, { ...append, starts: [], batches: [] })
     if (append.term === this.#raft.term) this.#send(from, { kind: 'deferred', term: append.term })
@@ -326,12 +335,16 @@ export class RaftGroup {
 
   // ── Leader operations ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Stamps complete, validated batches and appends them to the log. The listener is not notified, because it is the caller. */
+  /**
+   * Assigns offsets and the epoch to complete, validated batches, and appends them. The listener is not notified, because it made
+   * this call.
+   */
   append(batches: Uint8Array, expectedEpoch: LeaderEpoch | undefined): GroupAppendResult {
     if (this.#closed || !this.#raft.acceptsAppends) return rejectedGroupAppend('not-leader')
     const epoch = this.#raft.term
     if (expectedEpoch !== undefined && expectedEpoch !== epoch) return rejectedGroupAppend('fenced-epoch')
-    // Records that full followers cannot store would never commit, and would stop the next leader from applying retention.
+    // Reject records if too many followers have full disks. Such records could never commit, and would keep the next leader from
+    // applying retention.
     const priority = priorityOfAppend(this.stored.priority, batches)
     if (priority === 'records') {
       if (this.#node.lacksSpace(this.voterSet)) return rejectedGroupAppend('storage-full')
@@ -409,7 +422,7 @@ export class RaftGroup {
     const log = this.#isDamaged ? lastIntactPosition(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
     this.#step({ kind: 'durable', log, logStart: this.#logStarts.durable, hardState, nowMs: this.#now() })
-    // The leader's own sync counts as an acknowledgement, and may be the last one.
+    // Notify the listener of the leader's own sync too, because it may be the last acknowledgement that an append is waiting for.
     if (!this.#closed && this.#raft.role === 'leader') this.#listener.onAcknowledged()
   }
 
@@ -432,7 +445,7 @@ export class RaftGroup {
   #votersChanged(): void {
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
     this.#updateEligibility()
-    // Start the repair now, in case this replica was a sole voter with no source to repair from.
+    // Retry the repair, because a former sole voter may now have another replica to fetch from.
     if (this.#isDamaged) this.#onDamage()
   }
 
@@ -452,7 +465,10 @@ export class RaftGroup {
     if (effects.replicate) this.#replicator.wake()
   }
 
-  /** Law R5. A sole voter never counts as damaged, because it cannot be repaired and must continue with what it has. */
+  /**
+   * True if the log has a damaged range (law R5). Always false for a sole voter, which cannot be repaired and must continue with what
+   * it has.
+   */
   get #isDamaged(): boolean {
     return this.stored.damage !== undefined && !this.isSoleVoter
   }

@@ -1,5 +1,5 @@
-// Tests replicas with different local starts, over the real storage and transport: one that has released records that others lack,
-// and one that is damaged below that point.
+// Tests replicas with different local start offsets, over the real storage and transport: a leader has deleted local records that a
+// follower still lacks or has damaged.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -21,7 +21,7 @@ async function started(seed: number): Promise<{ group: SimGroup; simulation: Sim
 
 const startsOf = ({ group }: SimMember): number[] => [group!.stored.logStart, group!.stored.localStart]
 
-/** Releases the leader's sealed segments, and returns its new local start. */
+/** Deletes the leader's sealed segments as if they were in tiered storage, and returns its new local start offset. */
 async function release(simulation: Simulation, { group }: SimMember): Promise<number> {
   await simulation.run({ untilMs: simulation.nowMs + 200 })
   const begin = group!.stored.segments().at(-1)!.baseOffset

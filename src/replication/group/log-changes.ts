@@ -93,7 +93,7 @@ export class LogOpApplier {
     listener.onReplicated(bytes, first.baseOffset)
   }
 
-  /** Does nothing if a later log start or an install has overtaken this one. */
+  /** Advances the log start, unless a later advance or a snapshot install has already moved it that far. */
   #moveLogStart(offset: Offset): void {
     const { stored, listener, logStarts, isClosed } = this.#options
     if (isClosed() || offset <= stored.logStart) return

@@ -1,4 +1,5 @@
-// Tests when a replica releases its older local records (law R10): only committed records of its own log, after their state is saved.
+// Tests when a replica may delete local records that are in tiered storage (law R10): only committed records, and only after their
+// state is saved.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -50,7 +51,7 @@ test('nothing is released that is not committed, or before the feature level all
   const older = following({ level: Level.TIERS - 1 })
   for (const group of [uncommitted, older]) {
     group.takeTrace()
-    // The listener is not asked to save any state either.
+    // This promise never resolves, so `release` would hang if it asked the listener to save its state.
     group.keeps = new Promise(() => {})
     const asked = release(group, 4)
     await nextTurns(3)

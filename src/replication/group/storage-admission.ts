@@ -21,7 +21,8 @@ export function canStore(
   const { level } = store
   const starts = message.kind === 'append' ? message.starts : message.epochs
   if (level < Level.MEMBERSHIP && hasConfiguration(starts)) {
-    // Raise it here, because the metadata record that raises the level commits only with the epoch start that is being deferred.
+    // Raise the directory's level now instead of waiting for the metadata, because the metadata record that raises it cannot commit
+    // until this append is accepted.
     node.raiseLevel(Level.MEMBERSHIP)
     return false
   }

@@ -13,7 +13,7 @@ export function assertConsistent(
   if (comparePositions(end, raft.end) !== 0) {
     throw new AssertionError(`${id}: storage ends at ${end.offset}, consensus at ${raft.end.offset}`)
   }
-  // Law R2: nothing is sent in a term that storage does not know.
+  // Storage must already have the core's term, so that no message is sent in an unsaved term (law R2).
   if (hardState.term !== raft.term) {
     throw new AssertionError(`${id}: storage is in term ${hardState.term}, consensus in ${raft.term}`)
   }

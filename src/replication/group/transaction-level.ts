@@ -8,7 +8,10 @@ import type { WireBatch } from './group-codec.ts'
 /** The first byte of a producer snapshot that has transaction state (`partition/producers/producer-snapshot.ts`). */
 export const TRANSACTIONAL_SNAPSHOT_VERSION = 3
 
-/** `head` is the snapshot or its first chunk. Every snapshot is a producer snapshot, except those of the metadata log. */
+/**
+ * Whether the snapshot is a producer snapshot with transaction state. `head` is the snapshot or its first chunk. Snapshots of the
+ * metadata log never are.
+ */
 export function isTransactionalSnapshot({ priority }: Pick<StoredLog, 'priority'>, head: Uint8Array): boolean {
   return priority !== 'metadata' && head[0] === TRANSACTIONAL_SNAPSHOT_VERSION
 }

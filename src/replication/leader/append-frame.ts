@@ -50,8 +50,8 @@ export class AppendFrame {
   }
 
   /**
-   * Whether this frame can be reused for the plan. Both plans must come from the same leader state. A learner's plan ends at the
-   * commit, so it may be shorter than a voter's.
+   * Whether this frame can also be sent for another follower's plan, made from the same leader state. The end offsets are compared
+   * too, because a learner is sent only committed records.
    */
   carriesOut({ prev, starts, below, probe }: AppendPlan): boolean {
     const own = this.#plan
@@ -59,7 +59,7 @@ export class AppendFrame {
     return below === own.below && starts.length === own.starts.length
   }
 
-  /** A follower that was restarted with an earlier build must get neither configurations nor transactional batches. */
+  /** Whether the follower's build can decode this frame. Older builds support neither voter configurations nor transactional batches. */
   isReadableBy(follower: NodeId): boolean {
     if (hasConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, Level.MEMBERSHIP)
     if (this.#node.knowsLevel(follower, Level.TRANSACTIONS)) return true

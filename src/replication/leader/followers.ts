@@ -68,7 +68,7 @@ export class FollowerTracker {
     return lagging
   }
 
-  /** Whether the follower has acknowledged in this epoch, is not suspect, and was fully caught up at most `lagMsMax` ago. */
+  /** Whether the follower has acknowledged in this epoch, has not lost data, and was fully caught up at most `lagMsMax` ago. */
   isCaughtUp(node: NodeId, lagMsMax: number): boolean {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !progress.answered || progress.suspect) return false
@@ -76,13 +76,19 @@ export class FollowerTracker {
     return caughtUpMs !== undefined && this.#now() - caughtUpMs <= lagMsMax
   }
 
-  /** The offset up to which the follower acknowledged in this epoch; undefined if it has not, or is suspect. */
+  /**
+   * The offset up to which the follower has acknowledged in this epoch. Undefined if it has not acknowledged yet, or may have lost
+   * data.
+   */
   acknowledgedEnd(node: NodeId): Offset | undefined {
     const progress = this.#raft.followers.get(node)
     return progress?.answered === true && !progress.suspect ? progress.match.offset : undefined
   }
 
-  /** How many voters hold the position durably, as `inSyncCountOf` counts. The leader is included, suspects are not. */
+  /**
+   * Counts the voters that have persisted the position, by the rules of `inSyncCountOf`. Includes the leader, and excludes replicas
+   * that may have lost data.
+   */
   holders(position: Position): number {
     const { self, followers, voters } = this.#raft
     return inSyncCountOf(voters, (node) => {

@@ -19,7 +19,7 @@ test('an acknowledgement arrives even if the control lane is full', async () => 
     group.members.every(({ raft }) => raft.commit.offset === leader.raft.commit.offset),
   )
   other.kill()
-  // A 1 Gbit/s link. The frame is as large as a `healing.ts` response for a 12 MB batch.
+  // Limit the link to 1 Gbit/s, so that a frame as large as the repair response for a 12 MB batch takes a while to send.
   simulation.network.setLink(follower.host.name, leader.host.name, { bytesPerMs: 125_000 })
   const call = follower.node!.cluster.calls.call(asNodeId(leader.nodeId), 99, new Uint8Array(12 << 20), 5_000)
   call.catch((error: unknown) => assert.ok(error instanceof CallError))

@@ -50,7 +50,10 @@ export class InSyncView {
     return replicas.every(isInSync) ? replicas : replicas.filter(isInSync)
   }
 
-  /** Like `inSync`, but without the grace period. Undefined if no leader is known, or the leader has not reported yet. */
+  /**
+   * Like `inSync`, but followers are not presumed in sync right after an election. Undefined if no leader is known, or the leader has
+   * not reported yet.
+   */
   surelyInSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] | undefined {
     const { nodeId, groups, leaderOf } = this.#options
     const group = groups.get(id)
@@ -82,7 +85,10 @@ export class InSyncView {
     return true
   }
 
-  /** Reports at once, because a peer is not listed as lagging while it is down and must not consider itself in sync on its return. */
+  /**
+   * Sends the lag report to a returning peer at once. The peer was not listed as lagging while it was down, and would otherwise
+   * consider itself in sync.
+   */
   peerUp(peer: NodeId): void {
     if (!this.#broadcastChanges()) this.#sendLagging(peer)
   }

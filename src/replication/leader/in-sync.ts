@@ -48,7 +48,10 @@ export class FollowerLags {
     lag.seenMs = nowMs
   }
 
-  /** Called before the leader appends. Followers that were caught up stayed so until now, however long the log was idle. */
+  /**
+   * Called before the leader appends. Records that the followers with the whole log were caught up until now, however long the log
+   * was idle.
+   */
   appending(nowMs: number): void {
     for (const lag of this.#lags.values()) {
       if (!lag.holdsAll) continue
@@ -57,13 +60,13 @@ export class FollowerLags {
     }
   }
 
-  /** When the follower was last caught up. Undefined if it has not been in this epoch, or not since it was last down. */
+  /** When the follower was last caught up. Undefined if it has not caught up since this epoch began or since it was last down. */
   caughtUpMs(node: NodeId): number | undefined {
     const caughtUpMs = this.#lags.get(node)?.caughtUpMs
     return caughtUpMs === -Infinity ? undefined : caughtUpMs
   }
 
-  /** Forgets the progress of an unreachable follower, because it may come back with less. */
+  /** Forgets the progress of an unreachable follower, because it may return with a shorter log. */
   down(node: NodeId): void {
     this.#lags.delete(node)
     this.#wereAway.add(node)
@@ -79,8 +82,8 @@ export class FollowerLags {
 }
 
 /**
- * The number to compare with `min.insync.replicas`, capped at the number of all voters. In a joint configuration the weaker set
- * decides, and a set whose voters all pass the test satisfies any minimum, however small that set is.
+ * Counts the voters that pass `test`, for comparison with `min.insync.replicas`. In a joint configuration the set with the lower
+ * count decides. A set whose voters all pass, however small, counts as the number of all voters.
  */
 export function inSyncCountOf({ nodes, sets }: VoterSet, test: (node: NodeId) => boolean): number {
   let least = nodes.length

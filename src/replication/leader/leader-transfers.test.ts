@@ -310,7 +310,7 @@ test('if the first eligible voter does not take a group, the next is tried', asy
   node.transfers.moveAway(group)
   await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [2])
-  // The target's replica may be damaged too, or lack its snapshot, which this node cannot know.
+  // A transfer can fail for reasons that this node cannot see, such as damage to the target's replica.
   node.transfers.moveAway(group)
   await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [3])

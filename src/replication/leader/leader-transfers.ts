@@ -57,7 +57,7 @@ export interface TransferNode {
 }
 
 const WATCH_MS = 10
-/** A target must have been caught up this recently, so that it can catch up again at once. */
+/** A transfer target must have been fully caught up within this time, so that it can catch up again almost at once. */
 const BEHIND_MS_MAX = 1_000
 const CONCURRENT_TRANSFERS_MAX = 64
 
@@ -118,8 +118,8 @@ export class LeaderTransfers {
   }
 
   /**
-   * Returns the first voter, in preferred order, that can take over and has not failed to before. If all have failed, it starts again
-   * with the first. Undefined if there is none, as when this node does not lead.
+   * Picks the transfer target: the first voter in preferred order that can take over and to which no transfer has timed out. If all
+   * have timed out, starts again with the first. Undefined if no voter can take over, or this node does not lead.
    */
   targetOf(group: RaftGroup, allowed: (node: NodeId) => boolean): NodeId | undefined {
     const able = group.voters.map(({ nodeId }) => nodeId).filter((node) => allowed(node) && this.#canTake(group, node))
@@ -128,7 +128,7 @@ export class LeaderTransfers {
     return next ?? able[0]
   }
 
-  /** How many groups this node leads that another one could take over at this moment. */
+  /** Counts the groups that this node leads and could transfer to another node right now. */
   transferableCount(): number {
     let count = 0
     for (const group of this.#node.groups()) {
@@ -144,7 +144,7 @@ export class LeaderTransfers {
     this.#pending.clear()
   }
 
-  /** Always false on a follower, because only a leader tracks who is caught up. */
+  /** Whether the node is an eligible, caught-up voter. Always false on a follower, because only the leader tracks replication progress. */
   #canTake(group: RaftGroup, node: NodeId): boolean {
     const isVoter = group.voters.some(({ nodeId }) => nodeId === node)
     return isVoter && this.#node.isLeaderEligible(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
@@ -199,13 +199,15 @@ export class LeaderTransfers {
   #outcomeOf(id: LogId, { group, to, epoch, untilMs }: PendingTransfer): TransferOutcome | undefined {
     if (this.#node.get(id) !== group) return 'not-leader'
     const { raft } = group
-    // The leader cancelled the transfer because the target went down or took too long, or it was re-elected.
+    // If this replica accepts appends again, the transfer failed: it was cancelled because the target went down or was too slow, or
+    // this replica was re-elected.
     if (raft.acceptsAppends) return 'timed-out'
     const leader = this.#node.leaderOf(id)
     if (leader !== undefined && leader.epoch > epoch) {
       return leader.nodeId === to ? 'done' : 'not-leader'
     }
-    // A target that is stopping does not campaign. When all nodes stop together, the wait would use up the time for closing storage.
+    // Give up early if the target is no longer eligible, for example because it is stopping. When all nodes stop together, waiting
+    // would use up the time needed to close storage.
     return this.#nowMs >= untilMs || !this.#node.isLeaderEligible(to) ? 'timed-out' : undefined
   }
 }

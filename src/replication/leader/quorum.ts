@@ -95,7 +95,7 @@ export class QuorumDescriptions {
     const caughtUpMs = group.followers.caughtUpMs(node)
     return {
       logEnd,
-      // The node's heartbeats count for all of its groups.
+      // Report the current time for a live follower, because its node's heartbeats stand in for per-group contact.
       lastHeardMs: progress?.follows === true ? nowMs : -1,
       caughtUpMs: caughtUpMs === undefined ? -1 : nowMs - Math.round(clock.monotonicMs() - caughtUpMs),
     }

@@ -102,13 +102,12 @@ test("appends in flight no longer occupy the window after a follower's log is re
   for (const follower of [2, 3]) group.ack(follower)
   group.group.pump()
   takeSent()
-  // Follower 2 is slow to sync these.
   for (let i = 0; i < 7; i++) group.write(MIB)
   group.group.pump()
   group.sync()
   group.ack(3)
   assert.equal(takeSent().filter(({ bytes }) => bytes.length > 0).length, 7)
-  // A compaction that began while the follower was down ends now.
+  // Simulate a compaction that removes tombstones which the follower has not received.
   group.log.tombstonesRemovedBelow = group.raft.end.offset
   group.write()
   group.sync()
@@ -119,7 +118,7 @@ test("appends in flight no longer occupy the window after a follower's log is re
   assert.deepEqual(install, ['install'])
   for (let i = 0; i < 20; i++) group.write(MIB)
   group.sync()
-  // The follower resets its log before any of the seven is durable, and accepts what follows.
+  // The follower resets its log, so it never acknowledges the seven appends in flight.
   const begunBelow = group.log.tombstonesRemovedBelow
   const sent: number[] = []
   let held = at(1, 0)
@@ -135,7 +134,6 @@ test("appends in flight no longer occupy the window after a follower's log is re
     }
   }
   assert.deepEqual(held, group.raft.end)
-  // Two full windows.
   assert.deepEqual(sent.slice(0, 2), [9, 9])
 })
 
@@ -272,7 +270,7 @@ test('a follower whose position is no longer on disk gets an install, whether de
     assert.ok(!group.trace.some((line) => line.includes('failed')))
     if (fails) assert.ok(group.trace.includes('dirty'))
     group.group.pump()
-    // Looking for a snapshot is asynchronous.
+    // Wait for the asynchronous snapshot lookup.
     await turn()
     group.group.pump()
     assert.deepEqual(takeSentTo(group, 2), ['install'])
@@ -347,7 +345,7 @@ test('followers get separate frames if their positions differ or one is being pr
   ])
 })
 
-/** A record is committed, and no follower knows that yet. */
+/** Returns a leader that has committed a record but not yet told any follower about the commit. */
 function withNewCommit(commitMayWait: boolean): LoneGroup {
   const group = new LoneGroup({ commitMayWait }).established()
   group.write()

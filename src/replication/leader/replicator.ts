@@ -17,7 +17,7 @@ import type { GroupSender } from '../group/group-sender.ts'
 import { OutgoingInstalls } from '../catch-up/outgoing-installs.ts'
 import { SendWindow } from './send-window.ts'
 
-/** The size limit of one append's batches. An append always has at least one batch, even a larger one. */
+/** The size limit of one append. A single batch that exceeds it is still sent. */
 const MESSAGE_BYTES_MAX = 1 << 20
 
 interface Peer {
@@ -38,7 +38,7 @@ export interface ReplicatorOptions {
   readonly catchUp: GroupCatchUp
   /** Schedules `pump` for a later turn. */
   readonly again: () => void
-  /** Schedules `tellCommit` a little later. Undefined: followers are sent each commit at once. */
+  /** Schedules a delayed `tellCommit`. If undefined, each commit is sent to the followers at once. */
   readonly commitWaits: (() => void) | undefined
   readonly defer: (to: NodeId) => void
   readonly snapshotWanted: () => boolean
@@ -56,7 +56,10 @@ export class Replicator {
   readonly #defer: (to: NodeId) => void
   readonly #installs: OutgoingInstalls
   readonly #peers = new Map<NodeId, Peer>()
-  /** The frames built during the current `pump`, in which the core's log and commit do not change. */
+  /**
+   * The frames built during the current `pump`. Followers can share them, because the log and the commit do not change during that
+   * call.
+   */
   readonly #frames: AppendFrame[] = []
   #fresh: FreshBatches | undefined
   #promptEpoch: LeaderEpoch | undefined
@@ -74,15 +77,18 @@ export class Replicator {
     this.#installs = new OutgoingInstalls({ ...options, ready: options.again })
   }
 
-  /** The leader has appended these batches. They are referenced until the next `pump`. */
+  /** Keeps the batches that the leader has just appended until the next `pump`, so that they can be sent without reading the log. */
   appended(batches: Uint8Array, from: Offset, end: Position): void {
     if (this.#fresh !== undefined) this.#fresh.add(batches, end)
     else if (this.#raft.followers.size > 0) this.#fresh = new FreshBatches(batches, from, end)
   }
 
-  /** Schedules sending. After most acknowledgements only the commit is new, which needs no `pump` if it may be delayed. */
+  /**
+   * Schedules sending to the followers. If only the commit is new and it may be delayed, schedules a delayed commit instead of a
+   * `pump`.
+   */
   wake(): void {
-    // Only a `pump` frees the fresh batches, even if every follower is down.
+    // Never skip the `pump` while `#fresh` holds batches, because only a `pump` frees them, even if every follower is down.
     const commitWaits = this.#fresh === undefined ? this.#commitDelay : undefined
     if (commitWaits !== undefined && this.#raft.hasSentAllButCommit) commitWaits()
     else this.#schedulePump()
@@ -118,7 +124,7 @@ export class Replicator {
     if (throttledBytes > 0) this.#catchUp.acknowledged(node, throttledBytes)
   }
 
-  /** Forgets everything in flight to the node, because it is lost. */
+  /** Forgets the appends and installs in flight to the node, because they will never be acknowledged. */
   forget(node: NodeId): void {
     this.#peers.get(node)?.window.clear()
     this.#peers.delete(node)
@@ -142,7 +148,7 @@ export class Replicator {
     const peer = this.#peer(node)
     if (peer.snapshotAsked) {
       const plan = this.#startPlan
-      // A follower whose build can't read the install asks again.
+      // Drop the request if the follower's build cannot read the install. The follower will ask again.
       if (this.#installs.isReadable(node, plan) && !this.#installs.send(node, plan)) return
       peer.snapshotAsked = false
     }
@@ -164,7 +170,7 @@ export class Replicator {
     return this.#raft.followers.get(node)?.logStartSent === this.#raft.appendFields.logStart
   }
 
-  /** Returns false if pumping should stop for now. */
+  /** Sends one append if the throttle allows it. Returns false if nothing more should be sent to this follower for now. */
   #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const sides = plan.from < plan.below ? this.#catchUp.throttleOf(node, plan.from) : undefined
     if (sides === undefined) {
@@ -175,8 +181,8 @@ export class Replicator {
   }
 
   /**
-   * Sends this turn's batches, or just the commit, in the batched frame. Returns true if they were sent, which leaves nothing more to
-   * send.
+   * Sends the newly appended batches, or just the commit, in the shared batched frame. Returns true on success, after which the
+   * follower needs nothing more.
    */
   #sendBatched(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
     const fresh = this.#fresh?.canServe(plan) === true ? this.#fresh : undefined
@@ -234,16 +240,16 @@ export class Replicator {
     this.#closeFrames()
   }
 
-  /** A log that is closing needs no handling here, and storage reports damage itself. */
+  /** Handles a failed log read. A StoreError is not fatal: either the log is closing, or storage reports the damage itself. */
   #readFailed(peer: Peer, permit: CatchUpPermit | undefined, error: unknown): void {
     peer.reading = false
     permit?.release()
     if (!(error instanceof StoreError)) this.#node.failed(`a read of ${this.#group}`, error)
-    // The local start has passed the follower during the read, so the core will plan an install.
+    // The records were deleted during the read. Schedule another `pump`, which will send the follower a snapshot install instead.
     if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#schedulePump()
   }
 
-  /** Other followers may share the frame until this `pump` ends. */
+  /** Builds an append frame, and keeps it for other followers until the current `pump` ends. */
   #frameOf(plan: AppendPlan, read: StoredBytes | undefined): AppendFrame {
     const of = { node: this.#node, group: this.#group, raft: this.#raft }
     const frame = new AppendFrame(of, plan, read)
@@ -277,7 +283,7 @@ export class Replicator {
     if (!this.#installs.send(node, plan)) return false
     const epoch = plan.epochs.at(-1)?.epoch ?? this.#raft.term
     this.#raft.sent(node, { epoch, offset: plan.begin })
-    // A follower that resets its log never acknowledges what was in flight.
+    // Clear the window, because a follower that resets its log never acknowledges the appends in flight.
     this.#peer(node).window.clear()
     return true
   }

@@ -29,7 +29,7 @@ export class SendWindow {
     this.#bytes += bytes
   }
 
-  /** Returns how many of the acknowledged bytes were throttled. */
+  /** Removes the appends up to `durable`, and returns how many of their bytes were sent under the throttle. */
   acknowledge(durable: Position): number {
     let throttledBytes = 0
     while (this.#oldest !== undefined && comparePositions(this.#oldest.upTo, durable) <= 0) {
@@ -46,7 +46,7 @@ export class SendWindow {
   #remove(oldest: InFlight): void {
     this.#oldest = oldest.next
     if (oldest.next === undefined) this.#newest = undefined
-    // Unlink it, because a removed entry in the GC's old generation would keep all its successors alive.
+    // Clear the link, because a removed entry in the GC's old generation would otherwise keep all later entries alive.
     oldest.next = undefined
     this.#bytes -= oldest.bytes
     oldest.permit?.release()

@@ -1,4 +1,4 @@
-// One replica's part when an operator accepts data loss (law R5): what it reports, and the events that its Raft core is given.
+// The per-replica part of accepting data loss (law R5): the replica's report to the operator, and the Raft events that apply the decision.
 
 import type { LeaderEpoch } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'

@@ -22,12 +22,12 @@ const HEAD_BYTES = 9
 class Ward {
   readonly group: LoneGroup
   readonly healing: ReplicaRepairer
-  /** The replica that the node has under the group's id. */
+  /** The replica that the node returns for the group's id. */
   present: LoneGroup | undefined
-  /** The requests sent, as `from to` and the node asked. */
+  /** The repair requests sent, as strings with the offset range and the target node. */
   readonly asked: string[] = []
   answer: (body: Uint8Array) => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
-  /** Reported in every response. */
+  /** The value that every scripted response reports. */
   tombstonesRemovedBelow = 0
   spared = false
   elsewhere = false
@@ -87,7 +87,7 @@ class Ward {
     return length === HEAD_BYTES ? [] : [length]
   }
 
-  /** Returns a response's header: the offset below which tombstones were removed, and whether node 3 can be spared. */
+  /** Returns a response's header: the offset below which tombstones were removed, and whether node 3 may discard its log. */
   async head(): Promise<number[]> {
     const answer = Buffer.from(await this.#answerTo(10, 11, 0))
     return [Number(answer.readBigInt64BE()), answer[8]!]
@@ -133,7 +133,7 @@ function leading(): Ward {
 const records = (...offsets: number[]): Promise<Uint8Array> =>
   Promise.resolve(Buffer.concat(offsets.map((offset) => oneRecord(1, offset))))
 
-// Healing
+// Repair
 
 test('a damaged replica fetches the range from its leader, in as many requests as needed, and is intact again', async () => {
   const ward = sick()
@@ -315,7 +315,6 @@ test("R10: if the log start has passed the damage, the leader's snapshot is requ
   group.keeps = kept.promise
   const passedTo = (logStart: number): void =>
     group.append({ prev: at(2, 6), starts: [], commit: at(2, 6), logStart: asOffset(logStart) })
-  // The leader still has all of the range.
   passedTo(2)
   await ward.heal()
   passedTo(3)
@@ -383,7 +382,7 @@ test('a response says whether the leader has released the range to tiered storag
   assert.deepEqual(await ward.head(), [0, 3])
   ward.group.log.advanceLogStart(asOffset(11))
   assert.deepEqual(await ward.head(), [0, 1])
-  // Only a leader reports that.
+  // A follower never reports that a range has moved to tiered storage.
   const follower = sick()
   follower.group.log.release(asOffset(11))
   assert.deepEqual(await follower.head(), [0, 0])

@@ -2,11 +2,12 @@
 // position. But it neither campaigns nor leads, and acknowledges nothing past the damage, until it has fetched the range again from
 // the leader. A leader that finds its own log damaged transfers its leadership first.
 //
-// Law R10: compaction can make a partial repair unsafe. If the leader has removed tombstones from the range, keys that they deleted
-// would survive below it. If this replica has removed tombstones above the range, the leader's copy could bring deleted keys back. In
-// both cases the replica discards its whole log and becomes suspect, provided that the leader can spare it meanwhile.
+// Compaction can make a partial repair unsafe (law R10). If the leader has removed tombstones from the range, the deleted keys would
+// survive in earlier records. If this replica has removed tombstones above the range, the leader's records could bring deleted keys
+// back. In both cases the replica discards its whole log and replicates it again, provided that the other voters form a majority
+// meanwhile.
 //
-// If the leader has released the range to tiered storage, the replica releases it too.
+// If the leader has the range only in tiered storage, the replica deletes its local copy too.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
@@ -64,8 +65,8 @@ export function lastIntactPosition({ damage, durable, epochs }: StoredLog): Posi
 }
 
 /**
- * Returns the offset up to which a damaged replica can release its records instead of repairing them, or undefined. That applies to
- * damage below the leader's local start, which tiered storage covers, provided that both logs agree there.
+ * Returns the offset up to which a damaged replica can delete its local records instead of repairing them, or undefined. This applies
+ * to damage below the leader's local start, where the records are in tiered storage, provided that both logs agree up to there.
  */
 export function releasableDamageEnd(
   { damage, epochs, end }: Pick<StoredLog, 'damage' | 'epochs' | 'end'>,
@@ -152,7 +153,8 @@ export class ReplicaRepairer {
     const { damage } = stored
     if (damage === undefined) return true
     try {
-      // The leader may have nothing below the log start. Damage there disappears when its segment is deleted.
+      // Skip damage below the local start. The leader may no longer have those records, and the damage disappears when its segment is
+      // deleted.
       let from = asOffset(Math.max(damage.from, stored.localStart))
       while (from < damage.to) {
         const range = { log: group.id, from, to: damage.to }
@@ -160,7 +162,8 @@ export class ReplicaRepairer {
         const { tombstonesRemovedBelow, spared, elsewhere, bytes } = answer
         if (!this.#isUnderRepair(group)) return false
         if (elsewhere) {
-          // The leader's install reports its local start (`releasableDamageEnd`).
+          // The range is only in tiered storage. Request an install, which tells this replica up to where it can delete instead
+          // (`releasableDamageEnd`).
           await this.#askForSnapshot(group, leader)
           return false
         }
@@ -186,7 +189,7 @@ export class ReplicaRepairer {
     await SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
   }
 
-  /** Discards the replica's log if the leader can spare it, and returns whether it did. */
+  /** Discards the replica's log if the leader reports that the other voters can do without it. Returns whether the log was discarded. */
   #distrust(group: RaftGroup, spared: boolean): boolean {
     const what =
       'a corrupt offset range cannot be repaired in place, because compaction has removed tombstones from it: the replica ' +
@@ -200,7 +203,7 @@ export class ReplicaRepairer {
   async #serve(from: NodeId, range: LogRange): Promise<FetchRangeResponse> {
     const bytes = await this.#read(range)
     const group = this.#options.groupOf(range.log)
-    // Take this value after the read, because tombstones removed during the read may be missing from its result.
+    // Read `tombstonesRemovedBelow` after the records, because compaction may remove more tombstones during the read.
     const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
     const spared = group !== undefined && canSpareReplica(group, from)
     const elsewhere = group !== undefined && group.raft.role === 'leader' && isReleasedRange(group, range.from)
@@ -223,9 +226,8 @@ export class ReplicaRepairer {
 }
 
 /**
- * Law R10: whether the group's log start has passed some of the damage, so that the leader cannot repair it. The local log start
- * cannot follow either, because that needs a snapshot, which cannot be built from damaged records. The leader's snapshot is used
- * instead.
+ * Whether the group's log start has advanced past some of the damage, so that the leader no longer has those records (law R10). This
+ * replica then needs the leader's snapshot to advance its own log start, because it cannot build one from damaged records.
  */
 function hasLogStartPassedDamage({ raft, stored }: RaftGroup): boolean {
   const { damage, logStart } = stored
@@ -239,13 +241,13 @@ interface FetchRangeResponse {
   readonly tombstonesRemovedBelow: Offset
   /** True if the requesting replica may discard its log, because all other voters are intact. */
   readonly spared: boolean
-  /** True if the leader has released the range, so that it exists only in tiered storage. */
+  /** True if the leader has deleted its local copy of the range, which exists only in tiered storage. */
   readonly elsewhere: boolean
   /** Complete batches. Empty if the leader cannot serve the range now. */
   readonly bytes: Uint8Array
 }
 
-/** Response flags. `ELSEWHERE` is set only from feature level 6 on, since no replica releases records before that. */
+/** Response flags. `ELSEWHERE` is never set below feature level 6, which introduced tiered storage. */
 const SPARED = 1
 const ELSEWHERE = 2
 

@@ -1,5 +1,5 @@
-// Tests accepting data loss across several nodes (decision 0023): the requests, who is notified, and that two concurrent runs clear
-// no more replicas than one would.
+// Tests accepting data loss across several nodes (decision 0023): the requests, which nodes are notified, and that two concurrent
+// runs let no more replicas vote again than a single run would.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -13,7 +13,7 @@ import { CallMethod } from '../../peers/methods.ts'
 const GROUP = asLogId('g')
 const IDS = [1, 2, 3, 4, 5].map(asNodeId)
 const GROUPS = new Map([[GROUP, IDS]])
-/** The write latency of a slow disk. An order is acknowledged only after it. */
+/** The write latency of a slow disk, which delays the response to ACCEPT_LOSS. */
 const WRITE_MS = 3_000
 
 /**
@@ -25,7 +25,7 @@ class Nodes {
   readonly silent = new Set<NodeId>()
   /** Nodes that send malformed responses. */
   readonly garbled = new Set<NodeId>()
-  /** Nodes whose replicas cannot be cleared at the moment. */
+  /** Nodes whose replicas currently refuse to accept the loss. */
   readonly busy = new Set<NodeId>()
   /** Nodes that are waiting with replacement disks. */
   readonly newDisks = new Set<NodeId>()

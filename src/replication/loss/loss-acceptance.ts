@@ -1,9 +1,10 @@
-// Lets an operator accept the loss of data that most replicas of some groups have lost (law R5, decision 0023). Any node can run it:
-// it queries all voters, reaches a verdict (`loss-verdicts.ts`), and orders the chosen replicas to clear their suspect state.
+// Lets an operator accept data loss in groups where most replicas have lost data (law R5, decision 0023). Any node can run this: it
+// queries all voters, reaches a verdict (`loss-verdicts.ts`), and orders the chosen replicas to clear their suspect flag, so that
+// they may vote again.
 //
-// Concurrent runs, or a retry after a run went silent, must not together clear more replicas than either intended. So each run first
-// queries under its own fencing number, above all that the nodes have seen, and a node obeys only orders with the latest number.
-// Orders that were already carried out show in the node's response, and earlier ones still in flight are ignored.
+// Concurrent or retried runs must not together clear more replicas than a single run would. So each run first queries the nodes under
+// a new, highest fencing number, and a node obeys only orders with the latest number. Orders that a node has already carried out show
+// in its response, and older orders still in flight are ignored.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Random } from '../../env/env.ts'
@@ -28,9 +29,9 @@ import {
   type ReplicaReport,
 } from './loss-verdicts.ts'
 
-/** The timeout of a query, which is served from memory. */
+/** The timeout of `LOSSES_RPC`, which is served from memory. */
 const QUERY_TIMEOUT_MS = 1_000
-/** The timeout of an order, which needs a durable write. */
+/** The timeout of the RPCs that accept a loss, which may need a durable write. */
 const ORDER_MS_MAX = 5_000
 
 export interface LossAcceptanceOptions {
@@ -46,8 +47,8 @@ export interface LossAcceptanceOptions {
 }
 
 /**
- * The groups to examine. Each maps to its voters if they cannot have changed, or else to what the metadata knows; then every node is
- * queried.
+ * The groups to examine for data loss. Each maps to its voters if they cannot have changed. Otherwise it maps to what the metadata
+ * knows about the voters, and every node is queried.
  */
 export type LossCandidateGroups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
 
@@ -72,8 +73,8 @@ const replicaReport: json.Type<ReplicaReport> = json.object({
 })
 
 /**
- * Asks a node for the state of its replicas. A request without a fencing number changes nothing. The response has the node's latest
- * number.
+ * Asks a node for the state of its replicas. If the request has a fencing number, the node then ignores ACCEPT_LOSS requests with
+ * lower numbers. The response has the highest number that the node has seen.
  */
 export const LOSSES_RPC = defineRpc({
   name: 'LOSSES',
@@ -84,14 +85,20 @@ export const LOSSES_RPC = defineRpc({
   ),
 })
 
-/** One replica to clear: its group, its new term and, from `Level.MEMBERSHIP` on, the voters of `LossJudgement.reconfigure`. */
+/**
+ * One replica whose data loss is accepted: its group, its new term and, from `Level.MEMBERSHIP` on, the voters from
+ * `LossJudgement.reconfigure`.
+ */
 const clearance = json.tuple(
   json.logId,
   json.leaderEpoch,
   json.optional(json.array(json.object({ nodeId: json.nodeId, directoryId: json.string }))),
 )
 
-/** Tells a node that these replicas are no longer suspect. The response lists those for which that is durable. */
+/**
+ * Tells a node to accept the data loss of these replicas, so that they may vote again. The response lists the replicas that have
+ * persisted this.
+ */
 export const ACCEPT_LOSS_RPC = defineRpc({
   name: 'ACCEPT_LOSS',
   since: Level.FIRST,
@@ -165,7 +172,10 @@ export class LossAcceptance {
     return (await this.#acceptNewDisk(node, {})) !== undefined
   }
 
-  /** Accepts the loss in each group that is judged lost. The chosen replicas are durably cleared when this resolves. */
+  /**
+   * Accepts the data loss in each group that cannot elect a leader because of it. Resolves once the chosen replicas have durably
+   * recorded that they may vote again.
+   */
   async accept(groups: LossCandidateGroups): Promise<ReadonlyMap<LogId, AcceptedLoss>> {
     const known = [...(await this.#ask(groups)).values()].map((answer) => answer?.number ?? 0)
     const number = Math.floor(Math.max(...known)) + 1 + this.#options.random.float()

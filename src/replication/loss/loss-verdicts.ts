@@ -1,5 +1,5 @@
-// Decides which voters count when an operator accepts loss in a group whose voters may have changed (law R5, decision 0047). The
-// replicas' logs decide, since the metadata may be behind them.
+// Decides which voters count when an operator accepts data loss in a group whose voters may have changed (law R5, decision 0047). The
+// configuration is taken from the replicas' logs, because the metadata may be stale.
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import { firstEpochOfNextEra } from '../../base/era.ts'
@@ -8,7 +8,7 @@ import type { Voter } from '../../base/voter.ts'
 import { decideDataLoss, type ReplicaLossState, type DataLossDecision } from '../../raft/accepted-loss.ts'
 
 export interface ReplicaReport extends ReplicaLossState {
-  /** The voter sets of the latest configuration in the replica's log. Absent while those are the initial voters. */
+  /** The voter sets of the latest configuration in the replica's log. Absent if the voters have never changed. */
   readonly sets?: readonly (readonly NodeId[])[] | undefined
 }
 
@@ -23,7 +23,7 @@ export interface KnownVoters {
 
 export type GroupLossVerdict =
   | DataLossDecision
-  /** The longest log ends in a joint epoch, for which accepting loss is not proven safe. */
+  /** The longest log ends in a joint configuration, in which accepting data loss is not proven safe. */
   | { readonly kind: 'joint'; readonly sets: readonly (readonly NodeId[])[] }
 
 export interface LossJudgement {
@@ -37,7 +37,10 @@ export interface LossJudgement {
   readonly reconfigure?: { readonly node: NodeId; readonly voters: readonly Voter[] }
 }
 
-/** Judges whether a group is lost, and which replicas to clear. `states` has an entry for every node that was queried. */
+/**
+ * Decides whether a group has lost too much data to elect a leader, and which replicas may then vote again. `states` has an entry for
+ * every node that was queried.
+ */
 export function judgeGroupLoss(
   states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
   { initial, recorded, holders }: KnownVoters,
@@ -63,7 +66,7 @@ export function judgeGroupLoss(
   const longest = longestFirst[0]!
   const best = longestFirst.find(({ node }) => voters.includes(node))!
   if (comparePositions(longest.end, best.end) > 0) {
-    // A learner holds committed records that no voter has any more.
+    // The longest log is on a non-voter, which has committed records that all voters have lost. Make that replica the sole voter.
     const { node } = longest
     return { replicas, verdict: { ...lost, clear: [node] }, reconfigure: { node, voters: [] } }
   }

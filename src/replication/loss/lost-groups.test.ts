@@ -8,7 +8,7 @@ import { encodeDescriptor } from '../group/descriptor.ts'
 import { LostGroupDetector } from './lost-groups.ts'
 import { FakeLog } from '../testing/fake-log.ts'
 
-/** Groups by name: all voters, and those of them whose replicas are suspects. */
+/** Maps a group name to its voters, and to the voters that may have lost data. */
 type Groups = Readonly<Record<string, readonly [voters: readonly number[], suspects: readonly number[]]>>
 
 /** Returns the lost groups as node 1 sees them. `failing` maps nodes to the error with which calls to them fail. */

@@ -1,6 +1,6 @@
-// Detects groups that can no longer recover. Only a leader can clear a suspect (law R5), and an election needs an intact majority, so
-// no leader is ever elected if too many voters have lost their data. Each node knows only its own replicas, so the nodes query each
-// other.
+// Detects groups that can no longer recover. A replica that may have lost data (a suspect) needs a leader to recover (law R5), but an
+// election needs an intact majority. So if too many voters are suspect, no leader is ever elected. Each node knows only its own
+// replicas, so the nodes query each other.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
@@ -17,7 +17,7 @@ const ANSWER_MS_MAX = 1_000
 
 const logIds = jsonBody(json.array(json.logId))
 
-/** Asks a node which of the listed replicas are suspect there. */
+/** Asks a node which of its replicas of the listed groups may have lost acknowledged data. */
 export const SUSPECTS_RPC = defineRpc({ name: 'SUSPECTS', since: Level.FIRST, request: logIds, response: logIds })
 
 export interface LostGroupDetectorOptions {
@@ -36,8 +36,8 @@ export class LostGroupDetector {
   }
 
   /**
-   * Returns the lost groups among this node's suspect replicas. A node that does not respond counts as intact. `recorded` returns a
-   * group's voters if the metadata has recorded a change, since a suspect's own log may have lost it.
+   * Returns those groups among `suspects` that have no intact majority. A node that does not respond counts as intact. `recorded`
+   * returns a group's voters if the metadata has recorded a change, because the local log may have lost that change.
    */
   async among(
     suspects: readonly Pick<StoredLog, 'id' | 'descriptor'>[],

@@ -1,4 +1,4 @@
-// Tests when a group can remove tombstones, and when it can spare a replica that must discard its log.
+// Tests when a group can remove tombstones, and when a damaged replica may discard its log.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Decides when a group can remove tombstones (law R10), and when it can spare a replica that must discard its log (law R5).
+// Decides when a group can remove tombstones (law R10), and when a damaged replica may discard its log and replicate it again (law R5).
 
 import { asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
@@ -6,9 +6,9 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import type { RaftGroup } from '../group/group.ts'
 
 /**
- * The offset from which compaction must keep tombstones and markers. A reachable follower or learner has yet to receive those, and
- * would need a new install without them. A set of two voters keeps all of them, because neither could otherwise be repaired from the
- * other.
+ * The offset from which compaction must keep tombstones and markers, because a reachable follower or learner has not received them
+ * yet and would otherwise have to reset its log. A group of two voters keeps all tombstones, so that either replica can be repaired
+ * from the other.
  */
 export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
   if (raft.voters.sets.some(({ length }) => length === 2)) return asOffset(0)
@@ -19,7 +19,10 @@ export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
   return kept
 }
 
-/** Leader only. Whether the other voters are intact, reachable and have all committed records, so that they can restore this follower. */
+/**
+ * Leader only. Whether this follower may discard its log, which requires that all other voters are intact, reachable and have all
+ * committed records.
+ */
 export function canSpareReplica({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
   const { role, voters: voterSet } = raft
   if (role !== 'leader' || !canHealSuspect(voterSet, node)) return false
@@ -30,6 +33,9 @@ export function canSpareReplica({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId)
   return true
 }
 
-/** Law R5: whether each voter set has a majority without this node, which clearing a suspect needs. That takes at least three voters. */
+/**
+ * Whether each voter set has a majority without this node, which the node needs to recover after losing data (law R5). That requires
+ * at least three voters.
+ */
 export const canHealSuspect = (voterSet: VoterSet, node: NodeId): boolean =>
   voterSet.hasQuorum((voter) => voter !== node)

@@ -6,7 +6,7 @@ import { VoterSet } from '../../base/voter-set.ts'
 import type { JournalDamage, Store, StoredLog } from '../../storage/store.ts'
 import { decodeDescriptor } from '../group/descriptor.ts'
 
-/** Recovering a suspect needs two other voters. */
+/** A replica that has lost data can recover only if its group has two other voters. */
 const VOTERS_MIN = 3
 
 /** Returns why a node with a damaged journal cannot start over and recover from its peers, or undefined if it can. */
@@ -47,15 +47,18 @@ export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
   return [...store.logs()].filter(({ hardState }) => hardState.suspect)
 }
 
-/** Whether the store has no suspect replicas, apart from those whose groups are too small to ever recover them. */
+/**
+ * True if no replica in the store is still recovering from data loss. Replicas whose groups are too small to ever recover them are
+ * ignored.
+ */
 export function isStoreIntact(store: Pick<Store, 'logs' | 'suspect'>): boolean {
   return !store.suspect && suspectsIn(store).every(hasTooFewVotersToRecover)
 }
 
-/** Whether the replica's group has too few voters to recover a suspect, which then stays suspect. */
+/** Whether the replica's group has too few voters for a replica to ever recover from data loss. */
 export const hasTooFewVotersToRecover = (log: StoredLog): boolean =>
   !isBelowFloor(log) && sizeOf(votersOf(log)) < VOTERS_MIN
 
-/** A log that ends below its floor has an outdated configuration. */
+/** Whether the log ends below `floor`, in which case its voter configuration is known to be outdated. */
 const isBelowFloor = ({ end, hardState: { floor } }: StoredLog): boolean =>
   floor !== undefined && comparePositions(end, floor) < 0

@@ -1,5 +1,5 @@
-// Test support: the in-memory stored log, scripted. Nothing is durable before the test says so, reads of the "disk" wait for the
-// test, and every change of the log is reported in order.
+// Test support: an in-memory stored log that the test controls. Nothing is durable until the test syncs it, simulated disk reads wait
+// for the test, and every change to the log is reported in order.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -25,7 +25,7 @@ export const at = (epoch: number, offset: number): Position => ({
 
 export const show = ({ epoch, offset }: Position): string => `(${epoch}, ${offset})`
 
-/** A batch of one record, either already stamped or to be stamped by an append. */
+/** A batch of one record with the given epoch and base offset. */
 export const oneRecord = (epoch: number, offset: number, payloadBytes = 20): Uint8Array =>
   testBatch({ epoch, baseOffset: offset, payloadBytes, seed: offset })
 
@@ -46,17 +46,17 @@ export interface FakeLogOptions {
 }
 
 export class FakeLog extends MemoryStoredLog {
-  /** This many repairs fail as if the log had changed meanwhile. */
+  /** The number of upcoming `repair` calls that make no progress, as if the log had changed meanwhile. */
   changesOnRepair = 0
   /** While set, appends throw this error. */
   failure: Error | undefined
   /** Reads below `memoryStart` that wait for the test. */
   readonly reads: Read[] = []
-  /** So many reads have not been released. */
+  /** The number of read results whose `release` has not been called yet. */
   lent = 0
-  /** The log's snapshots, whatever their positions; one that is adopted waits for `adopted`. */
+  /** All stored snapshots. A snapshot passed to `adopt` is added only when the test calls `adopted`. */
   readonly saved: Snapshot[] = []
-  /** Settles the adoption that is under way. */
+  /** Completes the pending `adopt` call. */
   adopted: ((durable: boolean) => void) | undefined
   readonly #store: MemoryStore
   readonly #tell: (what: string) => void

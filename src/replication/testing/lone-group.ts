@@ -56,7 +56,7 @@ export class LoneGroup {
   nowMs = 1_000
   /** The group's deadline, as last reported to the node. */
   deadlineMs = Infinity
-  /** The fake node's responses, which tests may override. */
+  /** The fake node's view of live peers, disk space, lanes and leadership confirmation. Tests may override these. */
   readonly up = new Set<number>()
   admits: GroupNode['store']['admits'] = () => true
   takes: (lane: Lane) => boolean = () => true
@@ -182,7 +182,7 @@ export class LoneGroup {
     return this
   }
 
-  /** Becomes an established leader whose reachable followers have acknowledged everything. */
+  /** Becomes the leader, and has all reachable followers acknowledge the log, so that the epoch start is committed. */
   established(): this {
     this.lead()
     this.sync()

@@ -9,7 +9,10 @@ import type { RegistryCommand, RegistryCommandKind } from './commands.ts'
 
 const { read, write, describe, describeConfigs, alterConfigs } = AclOperation
 
-/** The ACL operation that each command needs on its subject or scope. Null if it names none, in which case its result is filtered. */
+/**
+ * The ACL operation that each command needs on its subject or scope. Null for commands without a subject, whose results are filtered
+ * instead.
+ */
 const OPERATIONS: Readonly<Record<RegistryCommandKind, AclOperation | null>> = {
   subjects: null,
   schemas: null,
@@ -96,7 +99,7 @@ export class RegistryAccess {
     if (operation === null) return
     if ('subject' in command) this.require(operation, command.subject)
     else this.require(operation, 'scope' in command ? command.scope : GLOBAL_SCOPE)
-    // An importer chooses ids, which all subjects of the context share.
+    // Importing also requires AlterConfigs on the cluster, because an importer chooses ids, which all subjects of a context share.
     if (command.kind === 'checkImport' || (command.kind === 'setMode' && command.mode === 'IMPORT')) {
       this.require(alterConfigs, GLOBAL_SCOPE)
     }

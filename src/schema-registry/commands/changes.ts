@@ -37,7 +37,7 @@ const CHANGES: Changes = {
     const { subject, permanent } = command
     const isLatest = command.version === LATEST_VERSION
     const found = requireVersion(table, command, permanent || !isLatest)
-    // Only a soft-deleted version can be deleted permanently, so "latest" is the last of all versions here.
+    // For a permanent deletion, "latest" includes soft-deleted versions, because only those can be deleted permanently.
     const target = permanent && isLatest ? table.versions(subject).at(-1) : found
     if (target === undefined) throw versionNotFound(command.version)
     const { version, deleted } = target
@@ -84,7 +84,7 @@ const CHANGES: Changes = {
     requireUnreferenced(table, targets, permanent)
     const result = targets.map(({ version }) => version)
     if (permanent) return { records: purge(table, subject, all), result }
-    // The record covers every version, so compaction may drop the subject's earlier DELETE_SUBJECT record.
+    // Use the highest version, even if already deleted, because compaction replaces any earlier DELETE_SUBJECT record with this one.
     const value = { subject, version: all.at(-1)?.version ?? 0 }
     const deletion: RegistryRecord = { keytype: 'DELETE_SUBJECT', key: { subject }, value }
     return { records: [deletion, ...settingsTombstones(table, subject)], result }
@@ -175,7 +175,10 @@ function hasSubjects(table: RegistryTable, scope: string, counts: (version: Subj
   return false
 }
 
-/** A soft-deleted schema can still be fetched by its id, so it keeps its references from being deleted permanently. */
+/**
+ * Throws if another schema references one of `targets`. A soft-deleted referrer blocks only permanent deletion, since it can still be
+ * fetched by id.
+ */
 function requireUnreferenced(table: RegistryTable, targets: readonly SubjectVersion[], permanent: boolean): void {
   const going = new Set(targets)
   for (const target of targets) {
@@ -190,8 +193,8 @@ function requireUnreferenced(table: RegistryTable, targets: readonly SubjectVers
 }
 
 /**
- * Returns the records that delete versions permanently. An id's RETIRED_ID record is in the same batch as its last tombstone, so no
- * prefix of the log forgets the id.
+ * Returns the records that delete versions permanently. When an id loses its last version, the same batch has a RETIRED_ID record, so
+ * that the id is never reused.
  */
 function purge(table: RegistryTable, subject: string, targets: readonly SubjectVersion[]): RegistryRecord[] {
   const context = contextOfSubject(subject)

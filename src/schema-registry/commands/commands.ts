@@ -9,8 +9,8 @@ const { array, boolean, nullable, number, object, oneOf, optional, string } = js
 export const LATEST_VERSION = -1
 
 /**
- * A schema as a client sent it. A registration with an empty `schema` takes the latest version's, with other metadata or rules. One
- * without `metadata` or `ruleSet` takes those of the latest version.
+ * A schema as a client sent it. In a registration, an empty `schema` or a missing `metadata` or `ruleSet` is taken from the latest
+ * version.
  */
 const schemaInput = object({
   ...contentFields,
@@ -28,7 +28,7 @@ export type DeletedFilter = json.Infer<typeof deletedFilter>
 
 const ofVersion = { subject: string, version: number }
 const ofInput = { subject: string, input: schemaInput, normalize: boolean }
-/** `scope` is a subject or a context, which selects the context of the id; empty for the default context. */
+/** `scope` is a subject or context name that selects the context in which to look up the id. Empty for the default context. */
 const ofId = { id: number, scope: string }
 const formatted = { format: optional(string) }
 const sliced = { offset: number, limit: number }
@@ -141,7 +141,7 @@ const CHANGES = {
   setMode: command({ scope: string, mode, force: boolean }, oneOf(null)),
   /** `recursive` also deletes the modes of a context's subjects. */
   deleteMode: command({ scope: string, recursive: optional(boolean) }, mode),
-  /** Returns false if no new schema could get these ids anyway. */
+  /** Keeps ids up to `upTo` from being assigned to new schemas. Returns false if the next id was already higher. */
   reserveIds: command({ context: string, upTo: number }, boolean),
 }
 

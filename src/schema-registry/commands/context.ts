@@ -19,7 +19,7 @@ export interface RegistryQueryContext {
   readonly comparableDigests: WeakMap<SchemaContent, string>
 }
 
-/** The table does not change while a change is decided, or the decision is discarded. */
+/** The context for deciding a change. If the table changes while the decision is being made, the decision is discarded. */
 export interface RegistryChangeContext extends RegistryQueryContext {
   readonly floors: IdFloors
   readonly nowMs: number
@@ -52,7 +52,7 @@ export function requireVersions(
   return versions
 }
 
-/** Throws RegistryError if the scope is in a read-only mode. */
+/** Returns the subject's given version. Throws RegistryError if the subject or the version does not exist. */
 export function requireVersion(
   table: RegistryTable,
   { subject, version }: { readonly subject: string; readonly version: number },
@@ -66,7 +66,7 @@ export function requireVersion(
   return found
 }
 
-/** Throws RegistryError. */
+/** Throws RegistryError if the scope is in a read-only mode. */
 export function requireWritable(table: RegistryTable, scope: string): void {
   if (!table.effectiveMode(scope).startsWith('READONLY')) return
   const what = scope === GLOBAL_SCOPE ? 'The registry' : `Subject ${scope}`

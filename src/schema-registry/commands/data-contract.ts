@@ -6,7 +6,7 @@ import type { RegistryTable } from '../state/table.ts'
 import type { SchemaInput } from './commands.ts'
 import { isLiveVersion } from './context.ts'
 
-/** The metadata property that holds a version's own number. It gives a schema that is registered again an id of its own. */
+/** The metadata property that holds a version's own number. It makes the content unique, so a re-registered schema gets a new id. */
 const VERSION_PROPERTY = 'confluent:version'
 
 export type DataContract = Pick<SchemaContent, 'metadata' | 'ruleSet'>

@@ -53,7 +53,10 @@ export function checkImport(
   }
 }
 
-/** Records may carry the id of a schema that was not imported, so no new schema may get it. A later import still can. */
+/**
+ * Keeps ids up to `upTo` from being assigned to new schemas, because records may carry ids that were not imported. A later import can
+ * still use them.
+ */
 export function reserveIds(
   { table, floors, checkLimit }: RegistryChangeContext,
   { context, upTo }: RegistryCommand<'reserveIds'>,

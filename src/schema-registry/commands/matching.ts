@@ -19,8 +19,8 @@ interface Search {
 }
 
 /**
- * Spelling is ignored if the input is to be normalized, or is the Protobuf schema of generated code, which does not record how names
- * and maps were written. A live version wins over a soft-deleted one. Throws RegistryError.
+ * Finds the subject's version that matches the input, preferring live to soft-deleted ones. Formatting differences are ignored when
+ * normalizing, and for Protobuf schemas from generated code. Throws RegistryError.
  */
 export async function lookUpVersion(
   context: RegistryQueryContext,
@@ -53,7 +53,8 @@ export async function findDuplicateVersion(
     search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) => followsConfig(config, one))
   const eligible = input.version === LATEST_VERSION ? live.slice(-1) : live
   const found = await among(eligible.filter((one) => hasNumberOf(input, one)))
-  // Metadata copied from another version still names that version, and the first registration corrected it.
+  // If the request has an outdated `confluent:version`, its first registration stored a corrected one, so also compare with the
+  // latest version.
   const stated = Number(statedVersion(input))
   const next = (table.versions(subject).at(-1)?.version ?? 0) + 1
   if (found !== undefined || !(stated > 0) || stated === next) return found
@@ -100,14 +101,15 @@ function maySpellSameSchema({ schema, ignoresSpelling }: Search, one: SubjectVer
   if (schema.references.length > 0 || one.references.length === 0) {
     return ignoresSpelling && isSameJson(sortedByName(one.references), sortedByName(schema.references))
   }
-  // A generated Avro class has its references inlined, and Protobuf's built-in imports need none.
+  // A schema without references may still match one that has them: generated Avro classes inline them, and Protobuf's built-in
+  // imports need none.
   if (schema.schemaType === 'AVRO') return true
   return schema.schemaType === 'PROTOBUF' && (ignoresSpelling || one.schema === schema.schema)
 }
 
 /**
- * Returns a digest that ignores spelling. Undefined if the schema exceeds a limit once its references are inlined, since no client's
- * text can equal it then.
+ * Returns a digest of the schema that ignores formatting differences. Undefined if the schema exceeds a limit once its references are
+ * inlined.
  */
 async function comparableDigest(
   { table, formats, comparableDigests }: RegistryQueryContext,

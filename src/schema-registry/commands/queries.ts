@@ -147,8 +147,8 @@ const usages = <Item>(items: readonly Item[], { offset, limit }: Slice): readonl
   sliced(items, { offset, limit: Math.min(limit, USAGES_MAX) })
 
 /**
- * A deserializer names its subject without a context, and ids overlap between contexts, so prefer the context that has the id under
- * that subject.
+ * Returns the versions that have this schema id. Ids overlap between contexts and deserializers omit the context, so this prefers a
+ * context in which the given subject has the id.
  */
 function versionsWithId(
   table: RegistryTable,

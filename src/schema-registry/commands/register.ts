@@ -28,7 +28,10 @@ const CONTRACT_CHARACTERS_MAX = 256 * 1024
 
 const notPermitted = (message: string): RegistryError => new RegistryError('notPermitted', message)
 
-/** Returns the result of a registration that repeats an earlier one, which can skip the queue of changes. Throws RegistryError. */
+/**
+ * If the schema is already registered, returns the existing version without queueing a change; otherwise undefined. Throws
+ * RegistryError.
+ */
 export async function findRegistered(
   context: RegistryQueryContext,
   command: Register,
@@ -170,7 +173,7 @@ function newVersion(
     return holder === undefined || isSameContent(holder, content)
   }
   const hash = contentFingerprint(content)
-  // The fingerprint may be taken: one text can be a schema of two types, and MD5 collisions can be constructed.
+  // Use the MD5 fingerprint as the GUID unless different content already has it (the same text as another schema type, or a collision).
   const guid = placed.guid ?? (isFree(hash) ? hash : asGuid(contentDigest(content)))
   if (!isFree(guid)) throw notPermitted(`Another schema has the GUID ${guid}.`)
   const { id, version, deleted } = placed

@@ -55,9 +55,9 @@ export interface CanonicalizeOptions {
   readonly subject: string
   readonly input: SchemaInput
   readonly normalize: boolean
-  /** For imports and look-ups: accepts soft-deleted references, and what other registries accept. */
+  /** If true, accepts soft-deleted references and invalid schemas that other registries accept. Used for imports and lookups. */
   readonly lenient: boolean
-  /** An imported id must stand for the source's text, so nothing normalizes it. */
+  /** Disables normalization, so that an imported id keeps the source registry's schema text. */
   readonly isImport?: boolean
 }
 
@@ -80,7 +80,7 @@ export async function canonicalize(
     return { ...reference, version: found.version }
   })
   const given = { schemaType: input.schemaType, schema: input.schema, references }
-  // Serializers send the same schemas again and again. Stored text is canonical already.
+  // Skip parsing if the same text is already stored, and therefore canonical. Serializers resend the same schemas often.
   if (!normalize && table.versions(subject).some((one) => isSameSchema(one, given))) return given
   const parse = async (schema: string) =>
     requireSchemaValue(
@@ -90,7 +90,8 @@ export async function canonicalize(
     )
   const parsed = await parse(given.schema)
   if (!normalize) return { ...given, schema: parsed.text }
-  // A client that did not ask for normalization counts map entries in its message indexes. The stored text keeps those indexes.
+  // Normalize the canonical Protobuf text if the client did not ask for normalization, so that the message indexes in its records
+  // stay valid.
   const keepsIndexes = !options.normalize && given.schemaType === 'PROTOBUF'
   const { normalized } = keepsIndexes ? await parse(parsed.text) : parsed
   return { ...given, schema: normalized, references: sortedByName(references) }

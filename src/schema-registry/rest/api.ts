@@ -77,7 +77,7 @@ export class RegistryApi {
 
   async #run(command: RegistryCommand, requester: Requester): Promise<unknown> {
     const { log, timers } = this.#options.env
-    // Yield to the event loop, which pages served from this node's own table would otherwise block.
+    // Yield between pages, so that a long listing served from the local table does not block the event loop.
     if ('after' in command) await new Promise<void>((resolve) => timers.soon(resolve))
     if (!isRegistryChange(command)) return this.#registry.run(command, requester)
     try {

@@ -118,7 +118,7 @@ class Fields {
     return Object.fromEntries(entries) as Readonly<Record<string, Value>>
   }
 
-  /** Confluent's server reads numbers and booleans as strings here. */
+  /** Reads a map of strings. Numbers and booleans are converted to strings, as Confluent's server does. */
   stringMap(name: string): Readonly<Record<string, string>> | undefined {
     return this.map(name, (fields, key) => {
       const value = fields.raw(key)
@@ -172,7 +172,7 @@ export function parseSchemaBody(body: string, schemaBytesMax: number): SchemaInp
     guid,
     deleted: fields.boolean('deleted'),
   }
-  // An import sends whatever its source returned.
+  // Allow unknown fields in an import, which forwards whatever the source registry returned.
   if (input.id === undefined) fields.refuseOthers(DESCRIPTIVE_FIELDS)
   return input
 }
@@ -222,7 +222,7 @@ function ruleSetOf(body: Fields, name: string): SchemaRuleSet | undefined {
   return bounded(present(ruleSet), name)
 }
 
-/** Serializers would never run a rule whose mode belongs to another phase. */
+/** Parses a rule. Its mode must fit its phase, because serializers would otherwise never run the rule. */
 function ruleOf(value: unknown, isMigration: boolean): SchemaRule {
   const fields = new Fields(value, 'a rule', 'invalidRuleSet')
   const name = fields.string('name') ?? ''
@@ -247,7 +247,7 @@ export interface ConfigUpdate {
   readonly config: RegistryConfig
   /** The settings that were null. */
   readonly clear: readonly string[]
-  /** Settings that were given the only value that they can have. */
+  /** Unsupported settings that the request set to false. They are only echoed in the response. */
   readonly unchanged: Readonly<Record<string, false>>
 }
 

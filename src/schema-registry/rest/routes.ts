@@ -140,10 +140,16 @@ const SETTINGS: Readonly<Record<string, RegistryRoute>> = {
   }),
 }
 
-/** A client whose base URL names a context treats that context's settings as the global ones, which must always exist. */
+/**
+ * Whether to fall back to inherited settings. Always true without a subject, because clients expect global settings to exist, even
+ * within a context.
+ */
 const inherits = (request: RestRequest): boolean => request.flag('defaultToGlobal') || request.param('subject') === ''
 
-/** By method and path. Associations have no route: on a 404, serializers derive the subject from the topic's name. */
+/**
+ * The routes, keyed by method and path. Confluent's associations API is omitted: on a 404, serializers derive the subject from the
+ * topic name.
+ */
 export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   'GET /': async () => ({}),
   'GET /v1/metadata/id': async ({ clusterId }) => ({

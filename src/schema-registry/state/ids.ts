@@ -5,17 +5,20 @@ import type { IdFloors } from './records.ts'
 import type { RegistryTable } from './table.ts'
 
 const RESTORE_LEAP = 100_000
-/** The leap grows with the age of the backup, so that a second restore of one backup also skips the ids of the first. */
+/**
+ * One more id is skipped for each such interval of the backup's age, so that a second restore also skips the ids assigned after the
+ * first.
+ */
 const MS_PER_SKIPPED_ID = 10_000
 
 /**
- * Returns the table's floors if they were written to this topic, or else the new floors to write first. `idleMs` is the age of the
- * last record.
+ * Returns the lowest ids that may be assigned. In a restored topic they are raised, and the caller must write them first. `idleMs` is
+ * the age of the last record.
  */
 export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: number): IdFloors {
   if (table.floors?.topicId === topicId) return table.floors
   const floors = table.floors ?? { topicId, contexts: {}, otherContexts: 1 }
-  // A table with ids but no floors was restored too: compaction moves the floors after older schemas, and a backup may end before them.
+  // Only an empty table counts as new. Ids without an ID_FLOORS record mean a restore from a backup that ended before that record.
   if (table.floors === undefined && table.highestIds.size === 0) return floors
   const leap = RESTORE_LEAP + Math.floor(Math.max(0, idleMs) / MS_PER_SKIPPED_ID)
   const contexts = [...new Set([...table.highestIds.keys(), ...Object.keys(floors.contexts)])].map(

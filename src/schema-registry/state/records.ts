@@ -8,7 +8,7 @@ import { GLOBAL_SCOPE } from '../subjects.ts'
 
 /** The lowest id that each context may assign. */
 export interface IdFloors {
-  /** The topic that this record was written to. In any other topic, the record was restored from a backup. */
+  /** The id of the topic that this record was written to. A different current topic id means that the record was restored from a backup. */
   readonly topicId: string
   readonly contexts: Readonly<Record<string, number>>
   readonly otherContexts: number
@@ -27,7 +27,7 @@ interface RecordsByType {
   CONFIG: Keyed<{ readonly subject: string }, RegistryConfig>
   MODE: Keyed<{ readonly subject: string }, { readonly mode: RegistryMode }>
   CONTEXT: Keyed<{ readonly context: string }, { readonly context: string }>
-  /** The id's last version was deleted permanently. Never removed. */
+  /** Marks an id whose last version was deleted permanently, so that the id is not reused. This record is never removed. */
   RETIRED_ID: Keyed<{ readonly context: string; readonly id: number }, { readonly digest: string }>
   ID_FLOORS: Keyed<object, IdFloors>
 }

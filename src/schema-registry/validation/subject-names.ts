@@ -45,7 +45,7 @@ export function recordNamesOf({ schemaType, schema }: SchemaContent): readonly s
   return [isFull ? name : `${namespace}.${name}`]
 }
 
-/** Stored Protobuf text is valid and has no comments. */
+/** Returns the full names of all messages in a Protobuf schema. A regex suffices, because stored text is valid and has no comments. */
 function messageNamesOf(text: string): string[] {
   const tokens = /"(?:[^"\\]|\\.)*"|^package ([\w.]+);|\b(?:message (\w+)|group (\w+) = \d+) \{|[{}]/gm
   const names: string[] = []

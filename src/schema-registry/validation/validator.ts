@@ -137,7 +137,7 @@ export class SchemaIdValidator {
   }
 
   #refusal(batch: Uint8Array, errors: readonly RecordError[], problem?: string): SchemaIdVerdict {
-    // A batch that was damaged in transit is retriable, whatever its ids look like.
+    // Report a corrupt batch as the retriable CORRUPT_MESSAGE, because its schema ids may have been damaged in transit.
     if (isDamaged(batch)) {
       return { error: ErrorCode.CORRUPT_MESSAGE, message: 'the batch is damaged', recordErrors: [] }
     }

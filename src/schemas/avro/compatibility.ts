@@ -29,7 +29,7 @@ export function avroDifferences(reader: AvroType, writer: AvroType): SchemaDiffe
   return under(root, new Resolution().compare(reader, writer))
 }
 
-/** Paths are relative to the pair of types, so that a pair's result holds wherever the pair occurs. */
+/** The differences between two types. Paths are relative to those types, so a cached result can be reused wherever the same pair occurs. */
 type Differences = readonly SchemaDifference[]
 
 class Resolution {
@@ -64,7 +64,7 @@ class Resolution {
       if (differences.length === 0) return []
       if (branch.kind === writer.kind) nearest ??= differences
     }
-    // The differences inside the corresponding branch are more helpful than "no branch matches".
+    // If a branch of the same kind failed to match, report its differences, which are more specific than a missing branch.
     const description = `the reader's union has no branch for the writer's ${describe(writer)}`
     return nearest ?? [here('MISSING_UNION_BRANCH', description)]
   }
@@ -125,7 +125,7 @@ class Resolution {
   }
 }
 
-/** Namespaces may differ, but an alias must be the writer's full name. */
+/** Whether the simple names are equal, ignoring namespaces, or one of the reader's aliases equals the writer's full name. */
 function namesMatch(reader: AvroNamed, writer: AvroNamed): boolean {
   return reader.name === writer.name || reader.aliases.some((alias) => alias.fullName === writer.fullName)
 }

@@ -1,11 +1,11 @@
-// Decodes Avro's binary encoding to JSON text. The bytes are untrusted, so no count is relied on before its items have been read.
+// Decodes Avro's binary encoding to JSON text. The input is untrusted, so no memory is allocated based on a declared item count.
 
 import { type JsonKind, RECORD_DEPTH_MAX, InvalidRecordError } from '../records/codec.ts'
 import type { UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
 import { type AvroCollection, type AvroType, avroTypeName, type AvroUnion } from './types.ts'
 
-/** The output needs its own limit, because nulls take no input bytes and field names are repeated. */
+/** The limit on the JSON output size. A small input can produce a huge output, because nulls take no bytes and field names are repeated. */
 const OUTPUT_CHARACTERS = { base: 256 * 1024, perByte: 200, max: 32 * 1024 * 1024 }
 
 const KIND_BY_FIRST_CHAR: Readonly<Record<string, JsonKind>> = {

@@ -8,7 +8,10 @@ import { avroJsonKinds, type UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
 import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamed } from './types.ts'
 
-/** A deferred write. It uses Protobuf's writer, because Avro encodes numbers like Protobuf's sint64, float and double. */
+/**
+ * A function that writes one encoded value. Protobuf's `BinaryWriter` is used because its sint64, float and double encodings match
+ * Avro's.
+ */
 type Write = (writer: BinaryWriter) => void
 
 interface Place {
@@ -23,7 +26,10 @@ export function encodeAvro(type: AvroType, value: ExactJson, bare: UnwrappedUnio
   return writer.finish()
 }
 
-/** Checks a value before anything is written, so that a union can try one branch after another. */
+/**
+ * Validates a value and returns a function that writes it. Writing is deferred so that a union can try its branches without undoing
+ * output.
+ */
 class AvroEncoder {
   readonly #bare: UnwrappedUnionBranches
   readonly #budget = new StepBudget()
@@ -88,7 +94,7 @@ class AvroEncoder {
         return sequence([(writer) => writer.sint32(union.branches.indexOf(branch)), this.plan(branch, inner, place)])
       } catch (error) {
         if (!(error instanceof InvalidRecordError)) throw error
-        // Charge extra steps, because each thrown error captures a stack trace.
+        // A failed branch costs extra budget, because creating its error and stack trace is slow.
         this.#budget.spend(10)
         if (inner !== value || avroJsonKinds(branch).includes(jsonKindOf(value))) refusal ??= error
       }

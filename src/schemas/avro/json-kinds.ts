@@ -42,7 +42,7 @@ export class UnwrappedUnionBranches {
     let bare = this.#byUnion.get(union)
     if (bare === undefined) {
       const groups = [...Map.groupBy(union.branches, (branch) => avroJsonKinds(branch)[0])]
-      // A bare object could be mistaken for a wrapped value.
+      // If any branch needs a wrapper object, wrap object-valued branches too, so that they cannot be mistaken for a wrapper.
       const hasWrapped = groups.some(([, branches]) => branches.length > 1)
       bare = new Map(
         groups.flatMap(([each, [only, second]]) =>

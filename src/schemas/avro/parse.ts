@@ -180,7 +180,10 @@ class AvroParser {
     }
   }
 
-  /** Two documents may both define a type, as generated schemas often do, if the definitions are equal. */
+  /**
+   * Registers a named type. A referenced schema may already define the same name, as generated schemas often do, but the definitions
+   * must be equal.
+   */
   #define(json: ExactObject, type: AvroNamed, complete?: () => void): AvroNamed {
     const { fullName } = type
     const offset = json.offsetOf('name')

@@ -37,7 +37,7 @@ type Member = readonly [key: string, printed: string | undefined]
 const quote = (text: string | undefined): string | undefined => JSON.stringify(text)
 
 class AvroPrinter {
-  /** The full names that a parser of the output would already have seen at this point. */
+  /** The full names that are already defined at this point of the output, including imported ones. */
   readonly known = new Set<string>()
   readonly #printed = new Set<string>()
   readonly #normalize: boolean

@@ -31,7 +31,8 @@ function itemsOf(schema: ExactObject, withUnevaluated: boolean): Items {
 export function arrayDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
   const read = itemsOf(reader, true)
-  // Items that other schemas evaluate are exempt from `unevaluatedItems`, so it is a reliable constraint only for a single writer schema.
+  // Use the writer's `unevaluatedItems` only if there is a single writer schema. With several, it does not apply to items that
+  // another schema evaluates.
   const written = writers.map((writer) => itemsOf(writer, writers.length === 1))
   const length = written.reduce((max, { tuple }) => Math.max(max, tuple.length), read.tuple.length)
   const positions = Array.from({ length }, (_, i) => {
@@ -90,8 +91,8 @@ function containsDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
 }
 
 /**
- * Validators ignore `additionalItems` without `items`, but Confluent's registry still compares it. Do the same, so that both reject a
- * change.
+ * Compares `additionalItems` when no schema has `items`. Validators ignore the keyword in that case, but Confluent's registry
+ * compares it, and Chronik gives the same verdict.
  */
 function additionalItemsWithoutTuple(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input

@@ -37,7 +37,7 @@ export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
   }
 }
 
-/** Returns the schemas plus all that apply to the same value through `$ref`, `allOf`, `anyOf` and `oneOf`. */
+/** Returns the given schemas and every subschema reachable from them through `$ref`, `allOf`, `anyOf` and `oneOf`. */
 function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactObject[] {
   const all = new Set(schemas)
   for (const schema of all) {
@@ -70,8 +70,8 @@ function passes(validate: ValidateFunction, text: string): boolean {
   try {
     return validate(JSON.parse(text))
   } catch (error) {
-    // A directly self-referential schema overflows the stack (RangeError), and Ajv's object comparison calls any member named valueOf
-    // (TypeError).
+    // Two errors from Ajv are caused by user input: a RangeError if a schema refers directly to itself, and a TypeError if the record
+    // has a member named `valueOf`.
     if (!(error instanceof RangeError || error instanceof TypeError)) throw error
     throw new InvalidRecordError(`the record cannot be validated: ${error.message}`)
   }

@@ -50,7 +50,7 @@ class Inclusion {
   readonly #equivalence: SchemaEquivalence
   readonly #ids = new Map<ExactJson, number>()
   readonly #results = new Map<string, SchemaDifference[]>()
-  /** The keys of results that may rest on the assumption that an enclosing pair is compatible. */
+  /** The cache keys of results that may assume that an enclosing, still unfinished comparison succeeds. They are evicted if it fails. */
   readonly #provisional: string[] = []
   readonly #patterns = new Map<string, RE2JS | undefined>()
   readonly #enums = new Map<ExactObject, ReadonlyMap<string, ExactJson>>()
@@ -88,14 +88,17 @@ class Inclusion {
     return [...found.values()]
   }
 
-  /** Returns the reader's conjuncts that the writer does not also have, or undefined if the reader accepts nothing. */
+  /**
+   * Returns the reader's subschemas (after flattening `$ref` and `allOf`) that have no equivalent in `writers`. Returns undefined if
+   * the reader accepts no value.
+   */
   #changedParts(reader: ExactJson, writers: readonly ExactObject[]): ExactObject[] | undefined {
     return this.#conjuncts([reader])?.filter((part) => !writers.some((writer) => this.#equivalence.same(part, writer)))
   }
 
   /**
-   * Splits the writer's schemas into cases. `chosen` holds the `anyOf` and `oneOf` arrays from which `schemas` already includes a
-   * branch.
+   * Splits the writer's schemas into cases that each have one JSON type and no alternatives. `chosen` holds the `anyOf` and `oneOf`
+   * lists that have already been expanded.
    */
   #cases(schemas: readonly ExactObject[], chosen: ReadonlySet<ExactJson>): WriterCase[] {
     const choice = CHOICES.flatMap((keyword) => keywordValues(schemas, keyword)).find(
@@ -183,7 +186,10 @@ class Inclusion {
     )
   }
 
-  /** Compares `not`. The reader may exclude only what the writer excludes, so their roles are reversed. */
+  /**
+   * Compares the `not` keyword. Everything that the reader excludes must also be excluded by the writer, so the comparison runs in
+   * reverse.
+   */
   #negation(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
     const excluded = reader.get('not')
     if (excluded === undefined) return []

@@ -1,5 +1,5 @@
-// Whether two schemas have the same constraints, following `$ref`s and ignoring annotations. Most of a new version is unchanged, and an
-// unchanged part is compatible even where inclusion could not be proved.
+// Decides whether two schemas have the same constraints, following `$ref`s and ignoring annotations. The compatibility check uses
+// this to accept unchanged subschemas, even those too complex to prove compatible.
 
 import type { StepBudget } from '../errors.ts'
 import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'

@@ -56,12 +56,12 @@ function resolveUri(uri: string, base: string): string {
 }
 
 class RefResolver {
-  /** Documents and subschemas with an id, by URI; anchors by URI and fragment. */
+  /** Maps a URI to its document or to the subschema with that id. Anchors are keyed as `uri#anchor`. */
   readonly #byUri = new Map<string, ExactJson>()
   readonly #byReferenceName = new Map<string, ExactJson>()
   readonly #places = new Map<ExactObject, Place>()
 
-  /** Returns the document's base URI. */
+  /** Indexes a document and its subschemas, and returns the document's base URI. */
   add(root: ExactJson, uri: string, origin: Pick<Place, 'text' | 'reference'>): string {
     this.#name(uri, root)
     if (origin.reference !== undefined) this.#byReferenceName.set(origin.reference, root)
@@ -120,7 +120,7 @@ class RefResolver {
     if (fragment !== '' && !fragment.startsWith('/')) return this.#byUri.get(`${place.base}#${fragment}`)
     const target = pointerKeys(fragment).reduce<ExactJson | undefined>(jsonChild, document)
     if (!(target instanceof ExactObject)) return typeof target === 'boolean' ? target : undefined
-    // A pointer may lead into an unknown keyword, such as OpenAPI's `components`.
+    // Index the target now, because it may lie under an unknown keyword that indexing skipped, such as OpenAPI's `components`.
     this.#index(target, place)
     return target
   }

@@ -1,4 +1,4 @@
-// Validates a schema against its draft's meta-schema. Only the meta-schemas are compiled; the user's schema is data.
+// Validates a schema against its draft's meta-schema. Ajv compiles only the meta-schemas, never the user's schema.
 
 import type { Ajv } from 'ajv'
 import { getOrInsert } from '../../base/get-or-insert.ts'
@@ -12,10 +12,10 @@ export class MetaSchemas {
 
   check(root: ExactJson, text: string): void {
     const draft = draftOf(root)
-    // Duplicates in `enum` or `required` are harmless, and finding them takes quadratic time.
+    // Disable `uniqueItems`, because it takes quadratic time, and duplicates in `enum` or `required` are harmless.
     const ajv = getOrInsert(this.#validators, draft, () => createAjv(draft).removeKeyword('uniqueItems'))
     if (ajv.validate(metaSchemaUri(draft), toPlainJson(root))) return
-    // Of the alternatives that failed, the one that got furthest is most likely what the user meant.
+    // Report the error with the longest path, which is usually the most specific one.
     const [error] = (ajv.errors ?? []).toSorted((a, b) => b.instancePath.length - a.instancePath.length)
     const pointer = error?.instancePath ?? ''
     let offset = 0

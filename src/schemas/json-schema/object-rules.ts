@@ -25,8 +25,8 @@ const namesIn = (schemas: readonly ExactObject[], keyword: string): Set<string> 
   new Set(schemas.flatMap((schema) => [...keywordMap(schema, keyword).keys()]))
 
 /**
- * Returns the subschemas of `schema` that apply to one property. If a pattern cannot be evaluated, `assume` decides whether to
- * include those that might apply.
+ * Returns the subschemas of `schema` that apply to the property `name`. If a `patternProperties` pattern cannot be evaluated, the
+ * subschemas that might apply are included only if `assume` is true.
  */
 function schemasFor(input: JsonSchemaRuleInput, schema: ExactObject, name: string, assume: boolean): ExactJson[] {
   const declared = keywordMap(schema, 'properties').get(name)
@@ -114,7 +114,10 @@ function undeclaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
   return [...patterns, ...dropped, ...narrowed]
 }
 
-/** As in Confluent's registry, a property with a default may become required. */
+/**
+ * Reports properties that the reader requires and the writer may omit. As in Confluent's registry, properties with a default are
+ * exempt.
+ */
 function requiredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
   const written = new Set(input.writers.flatMap((writer) => keywordList(writer, 'required')))
   return keywordList(input.reader, 'required').flatMap((name) => {
@@ -140,8 +143,8 @@ function dependencies(input: JsonSchemaRuleInput): SchemaDifference[] {
         .filter((each) => each !== undefined)
       if (!Array.isArray(dependency)) {
         const schemas = theirs.filter((each) => !Array.isArray(each))
-        // A dependency applies only to objects. If the writer's declares another type, it is compared unchanged, as in Confluent's
-        // registry.
+        // Dependencies apply only to objects, so add `type: object` to the writer's side. As in Confluent's registry, skip this if
+        // the writer's dependency declares another type.
         const isOfOtherType = keywordValues(input.conjuncts(schemas), 'type').some(
           (type) => ![type].flat().includes('object'),
         )

@@ -74,7 +74,10 @@ export function boundDifferences({ reader, writers }: JsonSchemaRuleInput, suffi
   })
 }
 
-/** Checks keywords for which inclusion is undecidable, by requiring one of the writer's schemas to have the same values as the reader. */
+/**
+ * Compares keywords that cannot be checked for inclusion, such as `pattern`. Reports a difference unless the writer has the same
+ * values as the reader.
+ */
 export function changedKeywordDifferences(
   input: JsonSchemaRuleInput,
   keywords: readonly [string, ...string[]],
@@ -98,7 +101,7 @@ export function numberDifferences(input: JsonSchemaRuleInput, isInteger: boolean
   if (!(step instanceof ExactNumber)) return bounds
   const written = keywordValues(input.writers, 'multipleOf').filter((value) => value instanceof ExactNumber)
   const isImplied = [...written.map(({ text }) => Number(text)), ...(isInteger ? [1] : [])].some(
-    // Rounding absorbs binary fractions: 0.3 / 0.1 is not exactly 3.
+    // Round to 15 digits to absorb floating-point error: 0.3 / 0.1 is not exactly 3.
     (multiple) => Number.isInteger(Number((multiple / Number(step.text)).toPrecision(15))),
   )
   if (isImplied) return bounds

@@ -59,8 +59,9 @@ const readMessage = (type: DescMessage, body: Uint8Array): Message =>
   fromBinary(type, body, { recursionLimit: RECORD_DEPTH_MAX })
 
 /**
- * Resolves a record's message indexes to a type. Some producers number messages like protoc even if the stored text has no
- * placeholders. Their numbering is used if only its type fits the body. If the body is ambiguous, the result has a warning.
+ * Returns the message type that a record's message indexes select. Some producers count implicit map and group messages, as protoc
+ * does, so the indexes can be ambiguous. In that case the type that matches the body's fields is chosen. If both or neither match,
+ * the result includes a warning.
  */
 function messageOfRecord(
   schema: ProtoSchema,
@@ -84,7 +85,7 @@ function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {
   try {
     return readMessage(type, body).$unknown === undefined
   } catch (error) {
-    // The caller reads the body again, and reports the error if no message fits.
+    // A parse error just means that this type does not match. If no type matches, the caller reports the error when it decodes the body.
     if (error instanceof Error) return false
     throw error
   }
@@ -93,8 +94,8 @@ function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {
 type Counting = (siblings: readonly DescriptorProto[]) => readonly DescriptorProto[]
 
 /**
- * Resolves message indexes by the stored text. If that finds no record type, retries without map entries and then with protoc's
- * numbering.
+ * Resolves message indexes by counting messages in the stored schema text. If that finds no usable message, retries without map
+ * entries, and then with protoc's numbering.
  */
 function messageAt(schema: ProtoSchema, indexes: readonly number[]): DescMessage | undefined {
   const asStored: Counting = (siblings) => indexedMessages(schema.file, siblings)
@@ -164,7 +165,7 @@ function kindsOf(field: DescField): JsonKind[] {
   return ['null', field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES ? 'string' : 'number']
 }
 
-/** An integer that a double cannot hold becomes a string, which every numeric field accepts. */
+/** Converts JSON for the Protobuf library. Integers too large for a double become strings, which the library accepts for numeric fields. */
 function forLibrary(value: ExactJson): JsonValue {
   if (Array.isArray(value)) return value.map(forLibrary)
   if (value instanceof ExactObject)
@@ -174,7 +175,7 @@ function forLibrary(value: ExactJson): JsonValue {
   return /^-?\d+$/.test(value.text) && !Number.isSafeInteger(number) ? value.text : number
 }
 
-/** The library reports bad input with plain Errors, which name the field. */
+/** Runs `work` and converts the Protobuf library's errors, which are plain Errors, to InvalidRecordError. */
 function wrapLibraryErrors<T>(work: () => T): T {
   try {
     return work()

@@ -91,7 +91,8 @@ class Comparison {
       }
       if (other !== undefined) this.#field(at, field, other)
     }
-    // A oneof still exists if the reader has its name or one of its fields. Removing a whole oneof is compatible.
+    // Collect the writer's oneofs that the reader still has, by name or through one of their fields. Removing a field is incompatible
+    // only from such a oneof.
     const remaining = new Set([
       ...reader.field.map((field) => oneofName(reader, field)),
       ...writer.field.filter(({ number }) => read.has(number)).map((one) => oneofName(writer, one)),
@@ -114,7 +115,7 @@ class Comparison {
     this.#movesIntoOneofs(path, reader, writer, written)
   }
 
-  /** A reader keeps one field of a oneof, so it loses data if the writer can set two of them. */
+  /** Reports fields that the reader has in one oneof but the writer can set together. The reader would keep only one of them. */
   #movesIntoOneofs(
     path: string,
     reader: DescriptorProto,
@@ -158,7 +159,7 @@ class Comparison {
       else mismatch('FIELD_NAMED_TYPE_CHANGED')
     } else if (wireGroup(reader) !== wireGroup(writer)) mismatch('FIELD_SCALAR_KIND_CHANGED')
     else if (reader.type !== FieldType.STRING && reader.type !== FieldType.BYTES) {
-      // Repeated numbers may be packed, which a singular field cannot read.
+      // A numeric field may not change between repeated and singular, because a singular field cannot read packed values.
       if ((reader.label === Label.REPEATED) !== (writer.label === Label.REPEATED))
         mismatch('FIELD_NUMERIC_LABEL_CHANGED')
     }

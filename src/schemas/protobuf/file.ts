@@ -1,4 +1,4 @@
-// One `.proto` file: its descriptor, plus side tables for what a descriptor cannot hold. The tables are keyed by descriptor objects.
+// One `.proto` file: its descriptor, plus details of the source text that a descriptor cannot hold, keyed by descriptor element.
 
 import {
   type DescriptorProto,
@@ -31,7 +31,7 @@ export class ProtoFile {
   readonly offsets = new Map<object | string, number>()
   /** Type names as they were written. Linking replaces those in the descriptor with full names. */
   readonly writtenNames = new Map<object, Partial<Record<TypeNameKey, string>>>()
-  /** The messages that the text declares through a map or a group. */
+  /** The messages that are generated implicitly for map fields and groups. */
   readonly implicitMessages = new Set<DescriptorProto>()
   /** The messages that the file's fields, extensions and methods refer to. */
   readonly usedMessages = new Set<DescriptorProto>()
@@ -89,7 +89,7 @@ export function protoScopes(file: FileDescriptorProto): ProtoScope[] {
   return scopes
 }
 
-/** The index of the oneof that the user declared the field in. A proto3 `optional` field has only a synthetic one. */
+/** Returns the index of the field's oneof, or undefined if it has none. The synthetic oneof of a proto3 `optional` field does not count. */
 export function declaredOneof(field: FieldDescriptorProto): number | undefined {
   return Object.hasOwn(field, 'oneofIndex') && !field.proto3Optional ? field.oneofIndex : undefined
 }

@@ -50,9 +50,9 @@ const isField = (element: object): element is pb.FieldDescriptorProto =>
 export const isCustomOption = ({ path }: ProtoOption): boolean => path.some((part) => part.startsWith('('))
 
 /**
- * Stores a linked file's options in its descriptor. Call it without `registry` for the standard options, then with it for the custom
- * ones, because building the registry needs the standard ones. An undefined option stays only in the text, as in Confluent's
- * registry.
+ * Parses a linked file's options and stores them in its descriptor. Call this twice: first without `registry` for the standard
+ * options, which are needed to build the registry, and then with `registry` for the custom options. Unknown options are skipped, as
+ * in Confluent's registry.
  */
 export function interpretProtoOptions(
   file: ProtoFile,
@@ -73,7 +73,7 @@ export function interpretProtoOptions(
           if (text !== undefined) parts.push(toBinary(schema, fromText(schema, text, { registry })))
         }
       } catch (error) {
-        // The library reports a bad value with a plain Error.
+        // The Protobuf library throws a plain Error for an invalid option value.
         if (!(error instanceof Error)) throw error
         if (!lenient) file.fail(`invalid option ${quoteExcerpt(name)}: ${error.message}`, option.offset)
       }
@@ -82,7 +82,8 @@ export function interpretProtoOptions(
     // Decoding concatenated Protobuf messages merges them.
     if (element.options !== undefined) parts.unshift(toBinary(schema, element.options))
     const merged = fromBinary(schema, Buffer.concat(parts))
-    // Round-trip through text to merge extensions, which stay separate records until parsed, so that equal schemas have equal descriptors.
+    // Convert to text and back to merge custom options, which the library keeps as separate unparsed fields. Equal schemas then have
+    // equal descriptors.
     element.options = registry ? fromText(schema, toText(schema, merged, { registry }), { registry }) : merged
   }
 }
@@ -153,7 +154,7 @@ export function recoverProtoOptions(file: ProtoFile, registry: Registry): void {
 }
 
 function flattened(keys: readonly string[], value: ProtoOptionValue): ProtoOption[] {
-  // A repeated option is written once for each item, and features are conventionally written one by one.
+  // Expand a list into one option per item, and `features` into one option per feature, as they are written in `.proto` text.
   if (value.kind === 'list') return value.items.flatMap((item) => flattened(keys, item))
   if (value.kind === 'message' && keys[0] === 'features') {
     return value.entries.flatMap(([key, item]) => flattened([...keys, key], item))

@@ -68,10 +68,13 @@ export class ProtoSymbols {
   }
 }
 
-/** Every symbol's key repeats the name of its scope, so long scopes would multiply a schema's size. */
+/** The maximum length of a scope's full name. Every symbol stores a copy of that name, so long names would use excessive memory. */
 const NAME_LENGTH_MAX = 1024
 
-/** `visible` holds the file, its imports, and what those import publicly. */
+/**
+ * Resolves the file's type names to full names. Only types from the `visible` files may be used: the file itself, its imports and
+ * their public imports.
+ */
 export function linkProtoFile(file: ProtoFile, symbols: ProtoSymbols, visible: ReadonlySet<ProtoFile>): void {
   const link = <Key extends TypeNameKey>(element: Record<Key, string>, key: Key, scope: string): ProtoSymbol => {
     const written = element[key]

@@ -33,7 +33,7 @@ class ProtoLoader {
   /** The loaded files by name, in dependency order. */
   readonly #files = new Map<string, ProtoFile>()
   readonly #loading = new Set<string>()
-  /** Confluent's registry stores schemas with an import that no reference provides, if they use none of its types. */
+  /** Whether an import may be missing from the references. Confluent's registry accepts that if none of the import's types are used. */
   readonly #allowsMissingImports: boolean
 
   constructor(source: SchemaSource, allowsMissingImports: boolean) {
@@ -56,7 +56,7 @@ class ProtoLoader {
     interpretProtoOptions(file, { symbols, lenient })
     validateProtoFile(file, symbols, lenient)
     this.#files.set(name, file)
-    // The custom options of an imported file affect nothing that the registry returns or decodes.
+    // Interpret custom options only in the root file. Those of imported files have no effect on the results.
     if (name === ROOT_NAME && [...file.options.values()].flat().some(isCustomOption)) {
       interpretProtoOptions(file, { symbols, lenient, registry: this.registry() })
     }
@@ -78,7 +78,8 @@ class ProtoLoader {
     if (loaded !== undefined) return loaded
     if (this.#loading.has(path)) importer.fail(`${quoteExcerpt(path)} imports itself`, path)
     let content = this.#references.get(path) ?? builtInProtoFile(path)
-    // A referenced schema is already stored, so its missing imports are tolerated too.
+    // Substitute an empty file for a missing import. This is always allowed inside a referenced schema, because the registry has
+    // already accepted that schema.
     if (this.#allowsMissingImports || importer.proto.name !== ROOT_NAME) {
       content ??= create(FileDescriptorProtoSchema, { name: path })
     }
@@ -95,7 +96,10 @@ class ProtoLoader {
     })
   }
 
-  /** A descriptor is printed and parsed again, so that it is validated like text and equals the text that is stored. */
+  /**
+   * Converts a base64 descriptor to `.proto` text, so that it goes through the same parser and validation. Returns undefined if
+   * `text` is not a descriptor.
+   */
   #descriptorAsText(name: string, text: string): string | undefined {
     if (!isProtoDescriptor(text)) return undefined
     const proto = wrapLibraryErrors(
@@ -113,7 +117,7 @@ class ProtoLoader {
   }
 }
 
-/** The library reports bad input with plain Errors. */
+/** Runs `work` and converts the Protobuf library's errors, which are plain Errors, to InvalidSchemaError. */
 function wrapLibraryErrors<T>(work: () => T, prefix = 'invalid descriptor: '): T {
   try {
     return work()

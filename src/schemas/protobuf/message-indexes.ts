@@ -1,7 +1,7 @@
-// A record identifies its message by its index among its siblings. As in Confluent's registry, only messages declared with `message`
-// in the stored text are counted; the implicit message of a map or group comes after them. Generated code instead counts implicit
-// messages where protoc put them, and registers a descriptor or text that declares them explicitly. Such a schema is stored with an
-// empty placeholder message at that index, because protoc and Go's parsers reject an explicit map entry (decision 0059).
+// A Protobuf record identifies its message type by the type's index among its siblings. As in Confluent's registry, explicitly
+// declared messages are counted first, and the implicit messages of maps and groups after them. Generated code instead counts
+// implicit messages at their protoc positions, and may register a schema that declares them explicitly. protoc and Go's parsers
+// reject explicit map entries, so such a schema is stored with an empty placeholder message at each of those indexes (decision 0059).
 
 import { create } from '@bufbuild/protobuf'
 import { type DescriptorProto, DescriptorProtoSchema, type FileDescriptorProto } from '@bufbuild/protobuf/wkt'
@@ -38,7 +38,7 @@ export function indexedMessages(file: ProtoFile, siblings: Messages): Descriptor
   return siblings.filter((one) => !file.implicitMessages.has(one)).map((one) => placeholders.get(one) ?? one)
 }
 
-/** The file's descriptor without placeholders, and with every message at its index. */
+/** Returns the file's descriptor with the placeholders removed and the messages sorted by message index. */
 export function descriptorInIndexOrder(file: ProtoFile): FileDescriptorProto {
   const ordered = (siblings: Messages): DescriptorProto[] => {
     const implicit = siblings.filter((one) => file.implicitMessages.has(one))

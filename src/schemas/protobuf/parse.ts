@@ -246,7 +246,7 @@ class ProtoParser {
     }
   }
 
-  /** Adds reserved names to `names`, and returns reserved ranges. */
+  /** Parses a `reserved` statement. Reserved names are added to `names`, and reserved number ranges are returned. */
   #reserved(names: string[], min: number, max: number): [number, number][] {
     const tokens = this.#tokens
     const isRanges = /^[-\d]/.test(tokens.current)

@@ -23,8 +23,8 @@ type Field = pb.FieldDescriptorProto
 
 /**
  * The style of printed `.proto` text. `normalized` sorts everything whose order is insignificant and writes full type names. It adds
- * no placeholders, because a Java serializer that requests it does not count map entries. `comparable` also ignores the positions of
- * maps and groups among the messages.
+ * no placeholder messages, because Java serializers, which request this form, do not count map entries in message indexes.
+ * `comparable` is like `normalized`, but also ignores where maps and groups are declared.
  */
 export type ProtoLayout = 'stored' | 'normalized' | 'comparable'
 
@@ -32,7 +32,10 @@ export function printProtoFile(file: ProtoFile, layout: ProtoLayout): string {
   return new ProtoPrinter(file, layout).file()
 }
 
-/** The messages of one scope. A map or a group declares its message implicitly, and protoc gives that an index too. */
+/**
+ * Decides when to print each message of a scope so that message indexes are preserved. protoc also assigns an index to the implicit
+ * message of each map or group field.
+ */
 class Siblings {
   readonly scope: string
   readonly #owned = new Map<Field, pb.DescriptorProto>()
@@ -81,7 +84,7 @@ class Siblings {
     return this.#owned.get(field)
   }
 
-  /** The messages that must be printed before these fields. */
+  /** Takes the messages that must be printed before `fields` so that the implicit messages of those fields keep their indexes. */
   takeBefore(fields: readonly Field[]): pb.DescriptorProto[] {
     const implicit = fields.filter((field) => this.#owned.has(field)).length
     const due = implicit === 0 ? [] : this.take(false)
@@ -227,7 +230,7 @@ class ProtoPrinter {
   }
 
   #enum(type: pb.EnumDescriptorProto): string {
-    // The first value is the default, so it stays first.
+    // Sort all values except the first, because the first value is the enum's default.
     const values = [...type.value.slice(0, 1), ...this.#sorted(type.value.slice(1), byNumber)]
     return block(`${visibility(type)}enum ${type.name}`, [
       this.#reserved(type.reservedRange, type.reservedName, ENUM_NUMBER_MAX),
@@ -265,7 +268,7 @@ class ProtoPrinter {
     ])
     const printed = (this.#normalize ? sortedByKey(options) : options).map(([name, value]) => `${name} = ${value}`)
     if (!this.#normalize || !('jsonName' in element)) return printed
-    // A descriptor does not say whether the default JSON name was written out.
+    // Drop a `json_name` that equals the default, because a descriptor cannot tell whether it was written explicitly.
     const redundant = `json_name = "${defaultJsonName((element as Field).name)}"`
     return printed.filter((option) => option !== redundant)
   }

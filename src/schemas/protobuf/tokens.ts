@@ -149,7 +149,7 @@ function escaped(char: string): string {
   return `\\${char.charCodeAt(0).toString(8).padStart(3, '0')}`
 }
 
-/** The form that a descriptor uses for the default of a `bytes` field. */
+/** Escapes bytes in C style, as a descriptor stores the default value of a `bytes` field. */
 export function cEscaped(bytes: Buffer): string {
   return bytes.toString('latin1').replace(/[^ -~]|[\\'"]/g, escaped)
 }

@@ -1,4 +1,5 @@
-// Validates a linked file against the rules beyond its grammar. Clients' Protobuf runtimes reject descriptors that break them.
+// Checks a linked `.proto` file against Protobuf's semantic rules, such as unique field numbers. The Protobuf libraries of clients
+// would reject a schema that violates them.
 
 import {
   type DescriptorProto,
@@ -14,7 +15,7 @@ const NOT_MAP_KEYS = [FieldType.FLOAT, FieldType.DOUBLE, FieldType.BYTES, FieldT
 
 type Range = { readonly start: number; readonly end: number }
 
-/** With `lenient`, only the rules that are needed to decode records are checked. */
+/** Throws InvalidSchemaError if the file is invalid. With `lenient`, only the rules needed to decode records are checked. */
 export function validateProtoFile(file: ProtoFile, symbols: ProtoSymbols, lenient: boolean): void {
   const budget = new StepBudget()
   const within = (number: number, ranges: readonly Range[]): boolean => {

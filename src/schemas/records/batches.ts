@@ -1,4 +1,4 @@
-// The worker thread's side of `codecs.ts`: keeps the codecs of recent schemas, and runs batches of records through them.
+// The worker thread's side of `codecs.ts`. It caches the codecs of recently used schemas and encodes or decodes batches of records.
 
 import { SchemaTooComplexError } from '../errors.ts'
 import type { SchemaSource } from '../schema.ts'
@@ -53,7 +53,7 @@ export class RecordCodecRunner {
       typeof input === 'string'
         ? parseRecordJson(input)
         : csvRowToJsonObject(input, (name) => codec.fieldKinds(name, message))
-    // Copy the result, because posting a view of a pooled buffer would clone the whole pool.
+    // Copy each result into its own buffer. Posting a view of Node's shared buffer pool to the main thread would copy the whole pool.
     return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message))))
   }
 

@@ -48,7 +48,10 @@ export function parseRecordJson(text: string, path = ''): ExactJson {
   }
 }
 
-/** Converts a CSV row to a JSON object. Text that fits none of a field's kinds stays a string, for the codec to reject. */
+/**
+ * Converts a CSV row to a JSON object, parsing each cell as a type that its field accepts. A cell that fits no such type stays a
+ * string, so that the codec reports the error.
+ */
 export function csvRowToJsonObject(
   cells: ReadonlyMap<string, string>,
   kindsOf: (name: string) => readonly JsonKind[] | undefined,

@@ -176,7 +176,6 @@ describe('Protobuf records', () => {
     assert.match((await read('', 1, 4, 0, 2, 8, 1)).warning ?? '', /as E\.Y, but it is E\.X/)
     assert.deepEqual(await read('', 2, 4, 0, 2, 16, 1), { json: '{"y":1}', message: 'E.Y' })
     assert.deepEqual(await read('', 2, 4, 0, 2, 8, 1), { json: '{"x":1}', message: 'E.X' })
-    // With a placeholder, both ways of numbering messages agree.
     const held = 'message MEntry_Placeholder {}'
     assert.deepEqual(await read(held, 1, 4, 0, 4, 8, 1), { json: '{"y":1}', message: 'E.Y' })
     assert.equal((await read(held, 2, 4, 0, 4, 8, 1)).message, 'E.Y')

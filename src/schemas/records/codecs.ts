@@ -6,13 +6,16 @@ import type { RecordInput, RecordResult } from './batches.ts'
 import type { DecodedRecord } from './codec.ts'
 
 /**
- * Each call is one job under the limits of `SCHEMA_LIMITS`: pass records in batches of up to about 1 MB. A call fails as a whole if
- * the schema is invalid or a limit is reached. Otherwise it has one result for each record.
+ * Encodes and decodes records with a schema. Each call runs as one worker job, subject to `SCHEMA_LIMITS`, so pass at most about 1 MB
+ * of records. A call returns one result per record, or fails as a whole if the schema is invalid or a limit is exceeded.
  */
 export interface RecordCodecs {
   /** `payloads` come from `framedPayload`. Decoding stops after about 4 MB of JSON, so call again with the remaining payloads. */
   decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<SchemaResult<RecordResult<DecodedRecord>[]>>
-  /** The results go to `frameWithSchemaId`. `message` names a Protobuf message; the default is the schema's first. */
+  /**
+   * Encodes records to payloads, which still need `frameWithSchemaId`. `message` selects a Protobuf message type, by default the
+   * schema's first.
+   */
   encode(
     schema: SchemaSource,
     inputs: readonly RecordInput[],
@@ -21,12 +24,12 @@ export interface RecordCodecs {
   close(): Promise<void>
 }
 
-/** The worker thread is not started until the first call. */
+/** Creates the record codecs. Their worker thread starts on first use. */
 export function recordCodecs(env: SchemaEnv): RecordCodecs {
   const worker = new SchemaWorker(env)
   return {
     decode(schema, views) {
-      // Sending a view to a thread would copy the whole buffer behind it.
+      // Copy each payload, because posting a view to the worker thread would copy its entire underlying buffer.
       const payloads = views.map((view) => new Uint8Array(view))
       const size = payloads.reduce((sum, { length }) => sum + length, schemaCharacters(schema))
       return worker.run({ job: 'decode', schema, payloads }, schema, size)

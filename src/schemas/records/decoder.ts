@@ -37,7 +37,10 @@ export interface RecordDecoderOptions<Schema> {
   readonly codecs: Pick<RecordCodecs, 'decode'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly parts: readonly RecordPart[]
-  /** Resolves to the schema, or to an error message. `subject` is the topic's default subject, which selects a context. */
+  /**
+   * Looks up a schema by id, and resolves to the schema or an error message. `subject` is the topic's default subject, which
+   * determines the schema context to search.
+   */
   readonly resolve: (schemaId: FramedSchemaId, subject: string) => Promise<Schema | string>
 }
 
@@ -51,10 +54,10 @@ interface Group {
 
 const CACHED_SCHEMAS_MAX = 1000
 const CACHED_CHARACTERS_MAX = 32 * 1024 * 1024
-/** How long a failed lookup is cached. It expires because the schema may be imported later. */
+/** How long a failed schema lookup is cached. The entry expires because the missing schema may be imported later. */
 const MISSING_SCHEMA_MS = 10_000
 const JOB_BYTES_MAX = 1024 * 1024
-/** One call stops once it has produced this much JSON. */
+/** A `decode` call stops after producing this many characters of JSON. */
 const CALL_CHARACTERS_MAX = 16 * 1024 * 1024
 
 const HEADER_NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
@@ -74,8 +77,8 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
   }
 
   /**
-   * Decodes a prefix of the records, at least one. It stops early at the output limit, or at `untilMs` on the monotonic clock.
-   * Rejects if `resolve` does.
+   * Decodes records in order until the output limit or the monotonic time `untilMs` is reached, and returns the results so far. At
+   * least one record is always decoded. Rejects if the schema lookup rejects.
    */
   async decode(topic: string, records: readonly FramedRecord[], untilMs = Infinity): Promise<DecodedParts<Schema>[]> {
     const results = records.map((): DecodedParts<Schema> => ({}))
@@ -99,7 +102,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     return results.slice(0, end)
   }
 
-  /** Builds an error result for a record that the caller gives up on. */
+  /** Builds a result that reports `error` for each part of the record that has a schema id. */
   failed(record: FramedRecord, error: string): DecodedParts<Schema> {
     const result: DecodedParts<Schema> = {}
     for (const part of this.#options.parts) {
@@ -125,7 +128,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     return groups.values()
   }
 
-  /** Decodes a prefix of the payloads, at least one. */
+  /** Decodes as many of the payloads as one worker job allows, and at least one. */
   async #run(
     schemaId: FramedSchemaId,
     schema: Schema | string,
@@ -169,7 +172,7 @@ function frameOf(
   if (bytes === null) return undefined
   const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
   const schemaId = readSchemaId(bytes, header)
-  // Schema ids are positive. This avoids mistaking a small big-endian long for id 0.
+  // Require a positive id. Otherwise a small big-endian long, which starts with zero bytes, would look like schema id 0.
   if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
   return { schemaId, payload: framedPayload(bytes, header) }
 }

@@ -1,5 +1,5 @@
-// One seeded round of fuzzing for the schema parsers and the record decoders. Damaged input must give a result or a proper error, and
-// whatever is accepted must survive being printed and parsed, or decoded and encoded.
+// Runs one seeded round of fuzzing on the schema parsers and record decoders. Mutated input must give a result or an expected error,
+// and any accepted input must survive a round trip.
 
 import assert from 'node:assert/strict'
 import { Prng } from '../../env/sim/prng.ts'

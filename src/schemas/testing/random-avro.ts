@@ -3,7 +3,7 @@
 import type { Prng } from '../../env/sim/prng.ts'
 import { AVRO_PRIMITIVES } from '../avro/types.ts'
 
-/** Named types are shared objects, so changing one changes every use. */
+/** A mutable Avro type. All uses of a named type share one object, so an edit affects every use. */
 interface Shape {
   kind: string
   name: string

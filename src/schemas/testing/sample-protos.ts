@@ -1,4 +1,4 @@
-// `.proto` files that use every part of the language, each after the files that it imports.
+// Sample `.proto` files that together use every language feature, listed in dependency order.
 
 export const SAMPLE_PROTOS: Readonly<Record<string, string>> = {
   'common.proto': String.raw`syntax = "proto3";

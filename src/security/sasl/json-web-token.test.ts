@@ -144,6 +144,5 @@ test('the token is extracted from an RFC 7628 message', () => {
     assert.equal(read(text), undefined)
   }
   assert.equal(read(`n,,${'\u0001a=b'.repeat(130_000)}`), undefined)
-  // With quadratic parsing, this message would block the node for minutes.
   assert.equal(read(`n,,\u0001${'auth=Bearer t\u0001'.repeat(130_000)}x`), undefined)
 })

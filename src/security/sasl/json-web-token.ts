@@ -1,5 +1,5 @@
-// Verifies the JSON Web Tokens (RFC 7519) of an identity provider against its key set (JWKS, RFC 7517). `jose` does the work, on the
-// thread pool: load this module only where tokens are accepted, and call `verify` through `Host.compute`.
+// Verifies JSON Web Tokens (RFC 7519) against an identity provider's key set (JWKS, RFC 7517), using the `jose` library. Load this
+// module only when token authentication is enabled. `jose` runs on the thread pool, so call `verify` through `Host.compute`.
 
 import {
   createLocalJWKSet,
@@ -70,7 +70,10 @@ export class TokenKeySet {
     this.#unnamed = createLocalJWKSet({ keys: keys.filter(({ kid }) => kid === undefined) })
   }
 
-  /** Keys that the token itself names or carries (`jku`, `x5u`, `jwk`) are ignored: a forger would name its own. */
+  /**
+   * Verifies a token against the key set. Keys supplied in the token's own header (`jku`, `x5u`, `jwk`) are ignored, because an
+   * attacker could supply their own.
+   */
   async verify(token: string, rules: JwtValidationRules, nowMs: number): Promise<JwtVerificationResult> {
     const decoded = decode(token)
     if (decoded === undefined) return rejected('is not a signed JWT')
@@ -162,8 +165,8 @@ async function verifyWith(
 }
 
 /**
- * Whether the claims would pass with a valid signature. This keeps a client that knows neither issuer nor audience from triggering
- * JWKS fetches.
+ * Whether the token's claims would be accepted if its signature were valid. Only such tokens trigger a JWKS refresh, so that
+ * arbitrary tokens cannot cause fetches.
  */
 function couldPass({ exp, iss, aud }: JWTPayload, rules: JwtValidationRules, nowMs: number): boolean {
   const { issuer, audiences, skewMs } = rules

@@ -57,7 +57,7 @@ export class ScramClient {
     if (server.iterations > ITERATIONS_MAX) {
       throw new Error(`the server asks for ${server.iterations} iterations, which are too many`)
     }
-    // With few iterations, a fake server could quickly brute-force the password from the proof.
+    // Require a minimum iteration count, because a fake server could otherwise brute-force the password cheaply from the client's proof.
     if (server.iterations < SCRAM_ITERATIONS.min) {
       throw new Error(`the server asks for ${server.iterations} iterations, which are too few`)
     }

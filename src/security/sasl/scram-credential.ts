@@ -1,4 +1,4 @@
-// The SCRAM credential that a server stores (RFC 5802). It suffices to verify a password, but not to authenticate elsewhere. The
+// The SCRAM credential that a server stores (RFC 5802). The credential can verify a password but cannot be used to authenticate. Its
 // bytes match those of Kafka's ScramFormatter, which encodes passwords as UTF-8 without SASLprep.
 
 import { createHmac, hash as digest, pbkdf2Sync } from 'node:crypto'
@@ -83,8 +83,8 @@ export function isScramCredentialCurrent(
 }
 
 /**
- * Builds a salt like those of Kafka's tools, a random number in base 36, so that it reveals neither where a user was created nor
- * whether the user exists (`decoyScramCredential`). `random` must have at least 17 bytes.
+ * Builds a salt in the format of Kafka's tools, a random number in base 36. With all salts in one format, a client cannot tell how a
+ * user was created, or tell a real user from a `decoyScramCredential`. `random` must have at least 17 bytes.
  */
 export function scramSaltFrom(random: Uint8Array): Uint8Array {
   const number = BigInt(`0x${Buffer.from(random).toString('hex')}`)

@@ -107,7 +107,6 @@ test('authentication fails if any character of a message is changed', () => {
       () => credential,
       (text, message) => {
         if (message !== changed) return text
-        // Leave the nonce intact, because the client itself would abort if it changed.
         const at = random.below(message === 0 ? text.indexOf(',r=') : text.length)
         const other = String.fromCharCode(32 + ((text.charCodeAt(at) - 31 + random.below(94)) % 95))
         return text.slice(0, at) + other + text.slice(at + 1)
@@ -137,7 +136,6 @@ test('an older librdkafka client that repeats its nonce is accepted', () => {
 })
 
 test('even with the right password, a client must finish the exchange that it began, under its own name', () => {
-  // A response to another exchange, a changed GS2 header, and another user's name.
   assert.equal(endedWith('c=biws,r=abcdeg'), 'refused')
   assert.equal(endedWith('c=eSws,r=abcdef'), 'refused')
   assert.equal(endedWith('c=bixhPWEs,r=abcdef', 'n,a=a,'), 'proven')
@@ -183,7 +181,6 @@ test('malformed SCRAM messages are rejected', () => {
   for (const text of ['r=x,s=AAAA,i=0', 'r=x,s=A,i=4096', 'r=x,s=AAAA,i=1e9']) {
     assert.equal(readServerFirst(text), undefined, text)
   }
-  // The user name is as long as the largest allowed SASL message.
   assert.equal(readClientFirst(`n,,n=${'a'.repeat(524_288)}`), undefined)
   assert.equal(readClientFirst(`n,,n=a,r=x${',b=c'.repeat(130_000)},`), undefined)
 })

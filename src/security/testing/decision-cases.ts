@@ -36,8 +36,8 @@ const CHARACTERS = ['a', 'a', 'a', 'b', 'b', '.', 'ä', '*'] as const
 const NAME_MAX = 6
 
 /**
- * Generates a resource name. Only the wildcard itself begins with an asterisk, because for other such names Kafka's authorizer
- * mistakes the wildcard for a prefix and skips its ACLs, including Deny ones.
+ * Generates a resource name. Names other than the wildcard never begin with an asterisk, because Kafka's authorizer wrongly skips
+ * wildcard ACLs for such names.
  */
 function name(random: Random): string {
   const length = 1 + randomIntBelow(random, NAME_MAX)

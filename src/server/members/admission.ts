@@ -1,5 +1,5 @@
-// A member's side of a join: it checks the request against its own list, asks the controller for an id, and responds with all that the
-// joining node must store before it counts any peer.
+// Handles join requests on a cluster member: checks the request against the member list, gets a node id from the controller, and
+// responds with the state that the new node must persist before it takes part in any quorum.
 
 import type { NodeId } from '../../base/brand.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
@@ -27,7 +27,7 @@ export class Admission {
     this.#options = options
   }
 
-  /** Before this call, only replacement disks are admitted, because they need no controller. */
+  /** Enables admitting new nodes. Until then, only nodes that replace a lost disk are admitted, because they need no new id. */
   useController(controller: Pick<ControllerCommands, 'changeMember'>): void {
     this.#controller = controller
   }
@@ -65,7 +65,7 @@ export class Admission {
     return (isUndecided(result) ? retry : refused)(result.errorMessage ?? '')
   }
 
-  /** Returns undefined for a new node, which the controller must decide on. */
+  /** Handles an unknown data directory whose address or id conflicts with a member. Returns undefined if there is no conflict. */
   #checkNewDirectory(
     { members }: MemberList,
     { nodeId, address, lostDirectories }: JoinRequest,
@@ -83,7 +83,7 @@ export class Admission {
     if (replaced === undefined) return undefined
     const lost = this.#directoryOf(replaced)
     if (!lostDirectories.includes(lost) || (nodeId ?? replaced.nodeId) !== replaced.nodeId) {
-      // An empty directory at a member's address is usually that member after a failed mount.
+      // Refuse, because an empty directory at a member's address usually means that the member's volume failed to mount.
       const taken = resident === undefined ? `The id ${nodeId}` : `The address ${hostPort(address)}`
       return refused(
         `${taken} belongs to node ${replaced.nodeId}, which has another data directory (${lost}). Start that node with its own ` +
@@ -101,8 +101,8 @@ export class Admission {
   }
 
   /**
-   * The replaced directories are read after the new member is durable in this node's list. So a disk replacement that runs at the same
-   * time is either in the response, or learns of the new member from this node and waits for it (decision 0043).
+   * Builds the `admitted` response. The member list is persisted before the replaced directories are read, so a concurrent disk
+   * replacement either appears in the response or sees the new member and waits for it (decision 0043).
    */
   async #admitted(nodeId: NodeId): Promise<MemberResponse> {
     const { membership, store } = this.#options

@@ -1,5 +1,5 @@
-// Detects a second cluster that runs at this cluster's founders' addresses (law R6, decision 0058). Covers both sides: what a member
-// tells the node at such an address, and how that node reacts.
+// Detects a duplicate cluster that was formed at the addresses of this cluster's initial nodes (law R6, decision 0058). Members use
+// it to find the addresses to probe, and a probed node uses it to stop if it belongs to the duplicate.
 
 import type { NodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -20,19 +20,19 @@ export interface ClusterGuardOptions {
   readonly shards: number
   readonly kafkaPorts: readonly number[]
   readonly membership: MemberTable
-  /** From `--join` and `--peers`. */
+  /** The addresses from `--join` and `--peers`. */
   readonly configured: readonly NetAddress[]
 }
 
-/** As long as a sole founder's founding delay. */
+/** How long to wait for another cluster's members to connect. This equals the `FoundingDelay` of a one-node cluster. */
 const LISTEN_MS = 2_000
 
 export class ClusterGuard {
   readonly #options: ClusterGuardOptions
   readonly #stop: WrongClusterStop
-  /** Empty until this node belongs to a cluster. */
+  /** The ids of the cluster's initial nodes. Empty until this node belongs to a cluster. */
   #founders: readonly NodeId[] = []
-  /** The founders' last addresses that this process has seen; neither the metadata nor the list keeps those of removed nodes. */
+  /** The last known address of each founder, kept here because the metadata and the member list forget removed nodes. */
   readonly #founderAddresses = new Map<NodeId, Member>()
   #metadata: Pick<MetadataView, 'image'> | undefined
 
@@ -51,7 +51,10 @@ export class ClusterGuard {
     this.#metadata = metadata
   }
 
-  /** If this cluster has a single machine, waits for calls from another cluster. A larger one waits for its majority anyway. */
+  /**
+   * Delays startup so that another cluster's members can connect. Skipped if this cluster has several machines, because startup then
+   * waits for a majority anyway.
+   */
   async listen(): Promise<void> {
     const { env, membership, shards } = this.#options
     if (membership.peers.length >= shards) return
@@ -59,8 +62,8 @@ export class ClusterGuard {
   }
 
   /**
-   * The addresses at which removed founders may still run. A founder that is still a member is dialled anyway, and no cluster forms
-   * without it.
+   * The addresses at which removed founders could form a duplicate cluster. Empty while any founder is still a member, because no
+   * cluster can form without all founders.
    */
   formerAddresses(): NetAddress[] {
     const { membership, configured } = this.#options
@@ -83,7 +86,7 @@ export class ClusterGuard {
     const { nodeId, membership, shards, kafkaPorts } = this.#options
     const { list } = membership
     const founders = this.#founders
-    // The caller repeats its request every second.
+    // Ignore the request until this node knows its own cluster. The other cluster's member retries every second.
     if (list === undefined || founders.length === 0) return
     if (isDuplicateOf({ nodeId, list, founders, shards, kafkaPorts }, other)) {
       this.#stop.stop(list, other)

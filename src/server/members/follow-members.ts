@@ -9,8 +9,8 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { NetAddress } from '../../env/network.ts'
 
 /**
- * `configured` supplies addresses from this node's options, for founders that have not registered. Returns a function that
- * unsubscribes.
+ * Keeps `membership` in sync with the metadata, and returns a function that unsubscribes. `configured` holds the founders' addresses
+ * from this node's options, which covers founders that have not registered yet.
  */
 export function followMembers(
   metadata: Pick<MetadataView, 'image' | 'onChange'>,

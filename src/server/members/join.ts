@@ -32,11 +32,11 @@ export interface JoinParts {
 
 type Outcome =
   | Exclude<MemberResponse, { kind: 'list' }>
-  /** The address is probably wrong, but a node that is stopping looks the same for a moment. */
+  /** The address is probably wrong. It is still retried, because a node that is shutting down can briefly look the same. */
   | { readonly kind: 'unusable'; readonly reason: string }
 
 const CONNECT_MS_MAX = 3_000
-/** Longer than a member waits for the controller. */
+/** The response timeout, which exceeds the time that the contacted member waits for the controller. */
 const RESPONSE_MS_MAX = 30_000
 const RETRY_MS = 500
 /** Startup fails after this many rounds without a usable address. */
@@ -47,7 +47,10 @@ const NOT_RAFT =
   'it is not the Raft port of a Chronik node; give the address from --raft or --peers of a member, not its Kafka or HTTP address'
 const OTHER_SECRET = "the cluster secrets differ; give this node a copy of the members' secret file"
 
-/** Resolves when the member file is durable. Waits as long as no member is reachable. Fails with OptionsError if the node is refused. */
+/**
+ * Joins the cluster and persists the member file. Retries for as long as no member is reachable. Fails with OptionsError if the join
+ * is refused.
+ */
 export async function joinCluster(options: ChronikOptions, cluster: ClusterOptions, parts: JoinParts): Promise<void> {
   const { env, dataDir, store, file, onWaiting } = parts
   const request = { ...requestOf(options, cluster, file), isEmpty: !isUsed(store) }
@@ -63,7 +66,7 @@ export async function joinCluster(options: ChronikOptions, cluster: ClusterOptio
     for (const seed of seeds) {
       const outcome = await ask(context, seed, request)
       if (outcome.kind === 'admitted') {
-        // Law R6: the node must know which directories were replaced before it counts any peer.
+        // Law R6: persist which data directories were replaced first, so that this node never counts one of them towards a quorum.
         await store.replacedDirectories.accept(outcome.replaced)
         const { nodeId, list } = outcome
         await writeMemberFile(env.disk, dataDir, { nodeId, peers: foundersOf(cluster), list })
@@ -112,7 +115,7 @@ function dialContext({ secret }: ClusterOptions, parts: JoinParts): DialContext 
   const bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
   return {
     env,
-    // The node id in the hello of a membership connection is not checked.
+    // The node has no id yet. A placeholder is fine, because the handshake of a membership connection does not check the id.
     self: { nodeId: asNodeId(0), directoryId: store.directoryId, bootId },
     secret: key,
     encryption: transportEncryption(parts.encryption, key),
@@ -147,11 +150,11 @@ function handshakeOutcome({ fault, detail }: HandshakeError): Outcome {
   switch (fault) {
     case 'secret-mismatch':
       return { kind: 'unusable', reason: OTHER_SECRET }
-    // A Kafka listener closes the connection, because the hello reads as a request of a gigabyte.
+    // A Kafka port closes the connection, because it parses the Raft handshake as the length of a huge request.
     case 'closed':
     case 'foreign':
       return { kind: 'unusable', reason: NOT_RAFT }
-    // Versions without joins can't read the hello's purpose.
+    // Older versions that do not support joining reject this kind of handshake as malformed.
     case 'malformed':
       return {
         kind: 'unusable',

@@ -38,7 +38,7 @@ test('a node joins through any member, holds replicas, and restarts when that me
   assert.equal(cluster.node(4).nodeId, 4)
   await allSee(cluster, '1,3,4')
 
-  // The others restart with their old options, and learn the new address from the node.
+  // The other nodes restart with their original options, and learn the moved node's new address from that node.
   await cluster.stop(4)
   cluster.options.set(4, { cluster: joining(cluster, 4, { raft: { host: 'node-4', port: 7000 } }) })
   await cluster.boot(4, 2)

@@ -12,7 +12,7 @@ import { resolveNodeIdentity } from './node-identity.ts'
 const raft = { host: '0.0.0.0', port: 9192 }
 const peers = [1, 2, 3].map((id) => ({ nodeId: asNodeId(id), host: `n${id}`, port: 9192 }))
 
-/** `owner` is the node, of a three-node cluster, whose member file is in the directory. */
+/** Resolves the node identity. If `owner` is set, the directory holds that node's member file from a three-node cluster. */
 async function identified(cluster: ClusterOptions, owner?: number) {
   const simulation = new Simulation(1)
   const { disk, log } = simulation.host('node').boot()

@@ -8,7 +8,7 @@ import { type ChronikOptions, OptionsError } from '../options.ts'
 import { setAsideNodeData } from './set-aside.ts'
 import { refuseWrongCluster } from './wrong-cluster.ts'
 
-/** The node was removed from its cluster, and its options do not let it join again. Starting it again can't help. */
+/** The node was removed from its cluster, and its options do not allow it to rejoin. Restarting will not help. */
 export class NodeRemovedError extends Error {
   override readonly name = 'NodeRemovedError'
 
@@ -21,18 +21,18 @@ export class NodeRemovedError extends Error {
 }
 
 export interface StartIdentity {
-  /** While the node is joining, a placeholder that is stored and sent nowhere. */
+  /** The node's id. While `isJoining` is true, this is a placeholder that is never stored or sent. */
   readonly nodeId: NodeId
   /** True if the directory must get a node id from a cluster. */
   readonly isJoining: boolean
-  /** With the node's id and its advertised Raft address filled in. */
+  /** The options, with the node's id and advertised Raft address filled in. */
   readonly options: ChronikOptions
   readonly file: MemberFile | undefined
 }
 
 /**
- * Sets the data of a removed node aside if it is to join again. Fails with OptionsError, NodeRemovedError, WrongClusterError, StoreError or
- * DiskError.
+ * Determines the node's id and whether it must join a cluster. If a removed node is rejoining, its old data is moved aside first.
+ * Fails with OptionsError, NodeRemovedError, WrongClusterError, StoreError or DiskError.
  */
 export async function resolveNodeIdentity(
   asked: ChronikOptions,
@@ -66,11 +66,14 @@ export async function resolveNodeIdentity(
   return { nodeId, isJoining: known === undefined, options: { ...asked, nodeId, ...raft }, file }
 }
 
-/** A node with one peer and no secret stays standalone, because a Raft port would let any local process join and bypass ACLs. */
+/**
+ * True if `peers` lists only this node and there is no `join` or secret. Such a node opens no Raft port, which would let any local
+ * process join and bypass ACLs.
+ */
 const isStandalone = ({ peers, join, secret }: ClusterOptions): boolean =>
   peers?.length === 1 && join === undefined && secret === undefined
 
-/** A sole founder has no other founder to tell it that its cluster already exists. */
+/** True if the cluster has only one initial node. Such a node has no peer to tell it that the cluster already exists. */
 const isSoleFounder = ({ peers = [] }: ClusterOptions): boolean => peers.length <= 1
 
 /** Returns undefined if the node must join to get an id. */
@@ -96,7 +99,7 @@ function knownIdOf(
     if (mayJoin) return undefined
     throw new OptionsError(`${dataDir} belonged to a removed node; start it with --join`)
   }
-  // Without an id, `peers` makes this node 1, and it would announce that node's address as its own.
+  // Check the id that `peers` implies too. It defaults to 1, so this node could otherwise announce node 1's address as its own.
   const named = given ?? (mayJoin ? undefined : founder?.nodeId)
   if (named !== undefined && named !== nodeId) throw wrongOwnerError(dataDir, nodeId, named)
   if (mayJoin && founder === undefined && list.members.length + list.removed.length === 1) {

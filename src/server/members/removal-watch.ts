@@ -1,8 +1,8 @@
-// Aborts a node's startup waits once it learns that it was removed, because no peer would ever respond to it.
+// Aborts the waits during startup if the node learns that it was removed from the cluster, because no peer would respond.
 
 import type { MemberTable } from '../../peers/membership/member-table.ts'
 
-/** The directory has a new identity, or has lost its old one: the node closes everything and starts again. */
+/** Thrown when the node has just joined or been removed from a cluster. Startup closes everything and begins again. */
 export class IdentityChanged extends Error {
   override readonly name = 'IdentityChanged'
 }

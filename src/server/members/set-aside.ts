@@ -1,4 +1,4 @@
-// Sets the data of a removed node aside, so that its directory can join again as a new node. Nothing is deleted.
+// Moves a removed node's data into a subdirectory, so that the machine can rejoin as a new node. Nothing is deleted.
 
 import { type MemberFile, writeMemberFile } from '../../peers/membership/member-file.ts'
 import type { Env } from '../../env/env.ts'
@@ -7,7 +7,7 @@ const LOCK_FILE = 'lock'
 /** Matches Chronik's own entries. Only these are moved, because the directory may be the root of a volume. */
 const NODE_DATA = /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
 
-/** The member file changes last, so an interrupted call is repeated at the next start. Fails with DiskError. */
+/** Moves the data aside and updates the member file last, so that the next start redoes an interrupted move. Fails with DiskError. */
 export async function setAsideNodeData(
   { disk, log }: Pick<Env, 'disk' | 'log'>,
   dataDir: string,

@@ -1,4 +1,4 @@
-// The metadata quorum follows the machines of a cluster, not its shards.
+// Tests that metadata voters are chosen per machine, not per shard.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

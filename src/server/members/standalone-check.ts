@@ -1,5 +1,5 @@
-// With one peer and no secret, a new node is standalone and opens no Raft port, but the founder of a cluster that has grown runs with the
-// same options. So an empty directory listens at the listed address for one round of redials before it becomes standalone (law R6).
+// Keeps a founder that has lost its data from starting as a new standalone node (law R6). Both have the same options (one peer, no
+// secret), so a node with an empty directory first listens briefly on its Raft address to see whether cluster members try to connect.
 
 import type { NodeId } from '../../base/brand.ts'
 import { FormationError } from '../../peers/formation.ts'
@@ -11,7 +11,7 @@ import { sleepFor } from '../../env/retry.ts'
 
 const LISTEN_MS = 700
 
-/** Fails with FormationError if a member of a cluster dials the address. Every caller is refused. */
+/** Listens briefly and rejects all connections. Fails with FormationError if a member of an existing cluster tried to connect. */
 export async function checkNoMemberDials(
   env: Env,
   self: { readonly nodeId: NodeId; readonly directoryId: string },
@@ -36,7 +36,7 @@ export async function checkNoMemberDials(
       },
     })
   } catch (error) {
-    // A standalone node does not need the port. If another program holds it, no cluster member is calling this node there.
+    // Skip the check if the port cannot be bound. A standalone node does not need it, and members cannot be reaching this node there.
     if (error instanceof NetError) return
     throw error
   }

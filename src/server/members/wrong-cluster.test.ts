@@ -1,11 +1,11 @@
-// Founders of a cluster that has grown start on an empty or a wrong directory, in simulated time (law R6).
+// Tests that founders that restart on an empty or wrong directory do not form a second cluster (law R6).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { SIM_SECRET, SimCluster } from '../testing/sim-cluster.ts'
 
-/** A cluster whose founders have no `--join`, with two nodes that joined. */
+/** Starts a cluster of `founders` nodes without `--join`, then adds two more nodes. */
 async function grown(founders: number) {
   const cluster = SimCluster.off({ nodes: founders })
   await cluster.boot(...cluster.ids)
@@ -44,7 +44,7 @@ test('an empty sole founder that its members dial founds no cluster, unless its 
   assert.match(await refusalOf(cluster, 1), /node 1 has another data directory.*--lost-directory/)
   cluster.options.set(1, { cluster: alone(cluster, 1) })
   assert.match(await refusalOf(cluster, 1), /node 1 has another data directory/)
-  // A node that joined, and has lost --join together with its disk.
+  // A node that had joined loses both its disk and its `--join` option.
   wipe(cluster, 3)
   cluster.options.set(3, { cluster: alone(cluster, 3) })
   assert.match(await refusalOf(cluster, 3), /this Raft address belongs to node 3/)

@@ -1,5 +1,5 @@
-// Stops a node that serves in the place of another cluster's member, and keeps it from starting again until an operator has decided
-// (law R6, decision 0058). The reason is kept as plain text in the data directory; no data is deleted.
+// Stops a node whose cluster has taken over the ids and addresses of another cluster (law R6, decision 0058). The reason is written
+// to a text file in the data directory, which blocks restarts until an operator deletes it. No data is deleted.
 
 import { hostPort } from '../../base/hosts.ts'
 import type { OtherCluster } from '../../peers/membership/duplicate-cluster.ts'
@@ -15,7 +15,7 @@ export class WrongClusterError extends Error {
   override readonly name = 'WrongClusterError'
 }
 
-/** Fails with WrongClusterError or DiskError. */
+/** Throws WrongClusterError if the data directory contains WRONG_CLUSTER_FILE. May also fail with DiskError. */
 export async function refuseWrongCluster(disk: Disk, dataDir: string): Promise<void> {
   if ((await disk.stat(dataDir))?.kind !== 'directory') return
   const bytes = await readFileIfExists(disk, `${dataDir}/${WRONG_CLUSTER_FILE}`)
@@ -33,7 +33,7 @@ export class WrongClusterStop {
     this.#dataDir = dataDir
   }
 
-  /** Ends the process, even if the reason cannot be stored. */
+  /** Writes the reason to WRONG_CLUSTER_FILE and exits the process, even if the write fails. */
   stop(own: MemberList, { list: other, caller }: OtherCluster): void {
     if (this.#isStopping) return
     this.#isStopping = true

@@ -113,7 +113,7 @@ export class BackedUpCluster {
     client.close()
   }
 
-  /** Returns the acknowledged records that the backup claims to cover but lacks or has wrong. Ignores topics that were being deleted. */
+  /** Returns the records acknowledged before the backup's recovery point that are missing or wrong in it. Ignores deleted topics. */
   async missing(backup: OpenBackup): Promise<readonly Acknowledged[]> {
     const found = await valuesInBackup(this.store, backup)
     const wanted = this.acknowledged.filter(
@@ -123,7 +123,7 @@ export class BackedUpCluster {
   }
 }
 
-/** A metadata source that acts like the HTTP API of the first node that knows a controller. */
+/** A metadata source for backups that calls a running node's admin interface directly instead of using HTTP. */
 export function metadataSourceOf(cluster: {
   readonly up: readonly number[]
   node(id: number): Pick<Chronik, 'admin'>
@@ -178,7 +178,7 @@ export class FailingStore implements ObjectStore {
     this.#check()
     this.puts += 1
     await this.#store.put(...args)
-    // This failure loses the response after the object was stored.
+    // Check again after storing the object, to simulate a lost response.
     this.#check()
   }
 

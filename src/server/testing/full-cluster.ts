@@ -1,5 +1,5 @@
-// Test support: producers fill the disks of a cluster, and an operator applies the remedies of the runbook (ChronikDiskFull). The
-// simulated test and the scenario with real processes share it.
+// Test support: fills a cluster's disks, then applies the remedies from the ChronikDiskFull runbook. Used by both the simulated test
+// and the real-process scenario.
 
 import assert from 'node:assert/strict'
 import { alterConfig } from '../../client/admin/configs.ts'
@@ -15,7 +15,7 @@ export type Remedy = (typeof REMEDIES)[number]
 
 /** Writes must resume within this time after a remedy. */
 export const RESUME_MS_MAX = 30_000
-/** The topic whose records must all survive. */
+/** A topic that no remedy touches, so none of its records may be lost. */
 const KEPT_TOPIC = 'kept'
 const FILL_PARTITIONS = 3
 const GROUP = 'readers'
@@ -34,7 +34,7 @@ export interface FullClusterOptions {
 
 export class FullCluster {
   readonly #options: FullClusterOptions
-  /** The acknowledged values of the kept topic, by offset. */
+  /** The acknowledged values of KEPT_TOPIC, by offset. */
   readonly #kept = new Map<number, string>()
   #sent = 0
   #fills = 0
@@ -67,7 +67,7 @@ export class FullCluster {
     const fillPartition = async (partition: number): Promise<void> => {
       for (;;) await producer.send({ topic, partition, key: null, value })
     }
-    // Each loop ends with its first failure, which may also be a timeout on a slow machine.
+    // A producer may fail with a timeout before the disks are full, so repeat until they are.
     for (let round = 0; !(await isFull()); round++) {
       assert.ok(round < 10, 'producers fail, though the disks are not full')
       await Promise.allSettled(Array.from({ length: FILL_PARTITIONS }, (_, i) => fillPartition(i)))
@@ -75,7 +75,7 @@ export class FullCluster {
     producer.abort()
   }
 
-  /** Consumers must be able to commit while produce requests are rejected. */
+  /** Commits an offset, which must succeed even while the full disks reject produce requests. */
   async commitOffset(): Promise<void> {
     const { client } = this.#options
     const offsets = [{ topic: KEPT_TOPIC, partition: 0, offset: this.#kept.size }]

@@ -29,7 +29,7 @@ const TIMEOUT_MS = 20_000
 /** Later versions of Fetch and Produce name topics by id. */
 const BY_NAME = { versionMax: 12 }
 
-/** Everything is linked, with each topic's own configs. */
+/** Link options that replicate all topics and groups, and copy each topic's config overrides. */
 export function linkOptions(env: Env, source: Cluster, destination: Cluster): PromoteOptions {
   return {
     source,
@@ -147,7 +147,7 @@ export async function committedAt(client: Cluster, group: string, place: TopicPa
   return (await fetchCommitted(new Coordinator(client, group), group, [place], TIMEOUT_MS))[0]?.offset
 }
 
-/** Changes what this client receives for one API. */
+/** Patches the client so that every response to `api` passes through `rewrite`. */
 export function rewriteResponses<Api extends AnyApi>(
   client: Cluster,
   api: Api,
@@ -217,7 +217,7 @@ export class LinkedClusters {
     host.kill()
   }
 
-  /** The severity, the kind and the names of each problem that the status shows. */
+  /** Each current link problem, formatted as its severity, kind and affected names. */
   async problems(): Promise<string[]> {
     const { topics, reports } = await this.settle(readLinkStates(this.to))
     return currentLinkProblems(reports, topics, this.to.env.clock.nowMs()).map(({ severity, kind, names }) =>

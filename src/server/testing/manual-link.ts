@@ -1,4 +1,4 @@
-// Test support: a link without a source, which appends the given batches to a linked topic of one partition.
+// Test support: appends batches to a one-partition linked topic directly, without a source cluster.
 
 import assert from 'node:assert/strict'
 import { throwIfError } from '../../client/client-error.ts'
@@ -22,7 +22,7 @@ export class ManualLink {
     this.#topic = topic
   }
 
-  /** The cluster must have no other linked topic. */
+  /** Creates the linked topic and takes its lease. The cluster must have no other linked topic. */
   static async create(
     client: Cluster,
     name: string,
@@ -50,7 +50,7 @@ export class ManualLink {
     return this.#end
   }
 
-  /** In one write, with fillers for the gaps before the batches. Throws KafkaError. */
+  /** Appends the batches in one write, padding offset gaps with filler batches. Throws KafkaError. */
   async append(batches: readonly Uint8Array[], logStart = 0): Promise<void> {
     const client = this.#client
     const { name, topicId, generation } = this.#topic

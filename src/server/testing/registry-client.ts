@@ -43,7 +43,7 @@ export class RegistryClient {
     return (await this.#cluster.settle(this.begin(line, body), 20_000)).json['error_code']
   }
 
-  /** Resolves to the id. */
+  /** Registers a schema and resolves with its id. */
   async register(subject: string, body: unknown): Promise<number> {
     return (await this.ok(`POST /subjects/${subject}/versions`, body))['id'] as number
   }
@@ -54,7 +54,7 @@ export class RegistryClient {
   }
 }
 
-/** The body that registers an Avro record. A field is a name, which gets a type with a default, or a whole definition. */
+/** The request body that registers an Avro record. Each field is a full definition, or a name for an `int` with a default. */
 export function avroRecord(name: string, ...fields: readonly (string | object)[]) {
   const defined = fields.map((field) => (typeof field === 'string' ? { name: field, type: 'int', default: 0 } : field))
   return { schema: JSON.stringify({ type: 'record', name, fields: defined }) }

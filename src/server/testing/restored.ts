@@ -75,7 +75,7 @@ export async function newRestoreRun(
 export interface ReadLog {
   readonly logStart: number
   readonly end: number
-  /** The non-filler batches: first and last offset, length, and the checksum after the producer id is retired. */
+  /** One string per batch, excluding filler batches: its offset range, length and checksum, ignoring the producer id. */
   readonly batches: readonly string[]
 }
 

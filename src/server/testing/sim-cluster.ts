@@ -44,13 +44,13 @@ export interface SimClusterOptions {
   /** The hosts are named `<hostPrefix>-<node id>`; `node` by default. */
   readonly hostPrefix?: string
   readonly firstUser?: ChronikOptions['firstUser']
-  /** Internal limits that have no config. */
+  /** Overrides for internal limits that have no broker config. */
   readonly bounds?: Pick<ChronikOptions, 'storage' | 'tiering'>
 }
 
 export class SimCluster {
   readonly simulation: Simulation
-  /** The founders. */
+  /** The ids of the cluster's initial nodes. */
   readonly ids: readonly number[]
   readonly #config: Readonly<Record<string, string>>
   readonly #asksForLogin: boolean
@@ -67,9 +67,9 @@ export class SimCluster {
   readonly racks = new Map<number, string>()
   /** The feature levels that each node supports. Defaults to this build's. */
   readonly levels = new Map<number, FeatureLevelRange>()
-  /** Options that replace the usual ones of a host, from its next start on. `cluster: undefined` makes it standalone. */
+  /** Per-node option overrides, which apply from the node's next start. `cluster: undefined` makes the node standalone. */
   readonly options = new Map<number, OwnOptions>()
-  /** The hosts that joined, with the hosts that their `--join` names. */
+  /** Maps each node that starts with `--join` to the nodes that it joins through. */
   readonly #joined = new Map<number, readonly number[]>()
 
   private constructor({
@@ -91,7 +91,7 @@ export class SimCluster {
     this.#config = config
     this.#asksForLogin = asksForLogin
     const client = simulation.host(hostPrefix === 'node' ? 'client' : `${hostPrefix}-client`)
-    // A cluster that replaces another one on the same hosts takes over its client host too.
+    // Kill any client process that an earlier cluster left on this host.
     client.kill()
     this.#network = client.boot().network
   }
@@ -118,8 +118,8 @@ export class SimCluster {
   }
 
   /**
-   * Starts the hosts with `--join` and no node id, one after the other, and resolves when they serve; `boot` restarts them the same way.
-   * The cluster assigns ids in sequence, so a host's number is its node id if hosts join in that order.
+   * Starts the hosts one by one with `--join` and no node id, and resolves when they serve. The cluster assigns ids in sequence, so
+   * host numbers match node ids if the hosts join in order.
    */
   async join(...ids: readonly number[]): Promise<void> {
     for (const id of ids) {
@@ -128,7 +128,7 @@ export class SimCluster {
     }
   }
 
-  /** From its next start on, the host has `--join` with these hosts. */
+  /** Makes host `id` start with `--join` and the addresses of `seeds` from now on. */
   joinsThrough(id: number, seeds: readonly number[]): void {
     this.#joined.set(id, seeds)
   }

@@ -1,4 +1,4 @@
-// Test support: simulated clusters with a tiered topic `t`, and copies of them, all on one bucket.
+// Test support: simulated clusters that have a tiered topic `t` and share one bucket, including clones of a cluster.
 
 import assert from 'node:assert/strict'
 import { fetchValues, produce } from '../../broker/testing/requests.ts'
@@ -12,7 +12,7 @@ import type { TierCheckPage } from '../../tiering/tier-admin.ts'
 import { TIER_INTERVALS } from '../../tiering/tier-intervals.ts'
 import { SimCluster } from './sim-cluster.ts'
 
-/** The lease is renewed every 500 ms. */
+/** Shortened tiering intervals. With these, the bucket lease is renewed every 500 ms. */
 const PACE = { ...TIER_INTERVALS, lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 }
 /** Long enough for all pending uploads, local deletions and remote deletions to finish. */
 export const SETTLED_MS = 6000
@@ -68,7 +68,7 @@ export class TieredCluster {
     return this
   }
 
-  /** `aheadMs` is how far the producer's clock is ahead. */
+  /** Produces records and waits for tiering to settle. `aheadMs` shifts their timestamps into the future. */
   async write(records: number, aheadMs = 0): Promise<void> {
     const client = await this.#leader()
     for (let i = 0; i < records; i++) {
@@ -125,7 +125,7 @@ export class TieredCluster {
     return first === undefined ? Infinity : Number(/(\d+)\.log$/.exec(first.path)![1])
   }
 
-  /** Fills the disks of `ids` with those of `original`. A `snapshot` is not recognizable as a copy, as at the block level. */
+  /** Copies the disks of `original` to the nodes `ids`. A `snapshot` imitates a block-level copy, which nodes cannot detect. */
   copyFrom(original: TieredCluster, how: 'files' | 'snapshot', ids = this.sim.ids): this {
     for (const id of ids) {
       const { files } = this.sim.host(id)

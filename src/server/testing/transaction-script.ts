@@ -1,4 +1,4 @@
-// Test support: transactions written step by step, and what consumers see of them.
+// Test support: helpers to run scripted transactions and read back what consumers see.
 
 import type { Cluster } from '../../client/cluster.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
@@ -42,7 +42,7 @@ export interface ScriptedTransaction {
   readonly bytes?: number
 }
 
-/** Continues the producer's open transaction, or begins one. */
+/** Sends the values in the producer's open transaction, or in a new one, and then commits, aborts or leaves it open. */
 export async function transact(
   producer: TransactionalProducer,
   { topic, values, end, bytes = 0 }: ScriptedTransaction,
@@ -77,7 +77,7 @@ export async function valuesOf(
   return values
 }
 
-/** Joins a share group, and leaves it after `count` records. Leaving releases the records that `accepts` rejects. */
+/** Consumes `count` records in a share group, then leaves. Records that `accepts` rejects are released for redelivery. */
 export async function consumeFromShareGroup(
   client: Cluster,
   group: { readonly groupId: string; readonly topics: readonly string[] },

@@ -56,7 +56,7 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
 function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): Map<number, Content> {
   const contents = new Map<number, Content>()
   let next = 0
-  /** Whether the first range that ends at or above `firstOffset` begins at or below `lastOffset`. */
+  /** Whether any requested range overlaps these offsets. Calls must come in ascending offset order. */
   const isWanted = (firstOffset: number, lastOffset: number): boolean => {
     while (next < ranges.length && ranges[next]!.lastOffset < firstOffset) next++
     return next < ranges.length && ranges[next]!.firstOffset <= lastOffset
@@ -69,7 +69,7 @@ function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): 
           if (isWanted(record.offset, record.offset)) contents.set(record.offset, record)
         }
       } catch (error) {
-        // The read has checked the CRC, so this batch was copied in malformed and a retry would not help.
+        // Skip a malformed batch. Its CRC was verified on read, so it was stored that way and a retry would not help.
         if (!(error instanceof BadBatchError)) throw error
       }
     }

@@ -1,6 +1,6 @@
-// Takes the archiving records of one share partition through three durable steps: the state ARCHIVING, the dead letter, the state
-// ARCHIVED. So a record with a dead letter is never delivered again, and none is archived without its dead letter. A failed step is
-// retried for ever. A crash between the last two steps writes the dead letter twice.
+// Writes the dead letters of one share partition in three durable steps: persist the ARCHIVING state, append the dead letter, persist
+// the ARCHIVED state. So a record with a dead letter is never redelivered, and no record is archived without its dead letter. A
+// failed step is retried indefinitely. A crash between the last two steps writes the dead letter twice.
 
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { Env, Timer } from '../../env/env.ts'
@@ -88,7 +88,8 @@ export class DeadLetterWriter {
     const { env, id, source, topics, configs, flush } = this.#options
     if ((await flush()) !== ErrorCode.NONE) return 'The share coordinator is not available.'
     const name = configs()['errors.deadletterqueue.topic.name']
-    // Records of the dead-letter topic itself get no dead letter, because it would be delivered and fail again in an endless loop.
+    // Archive without a dead letter if there is no dead-letter topic, or if the records come from that topic itself, which would
+    // cause an endless loop.
     if (name === '' || name === source.topic) return this.#archive(ranges, Infinity, false)
     const topic = await topics.resolve(name)
     if (typeof topic === 'string') return topic

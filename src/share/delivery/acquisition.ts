@@ -15,7 +15,10 @@ export interface AcquisitionRequest {
   readonly batchSize: number
 }
 
-/** Which records may be acquired: only ordinary ones, also suspects (repeatedly failed), or even those on their last attempt. */
+/**
+ * Which records may be acquired: only 'ordinary' ones, also 'suspects' (records that failed delivery repeatedly), or also those on
+ * their 'last-attempt'.
+ */
 export type AcquisitionScope = 'ordinary' | 'suspects' | 'last-attempt'
 
 /** Whether the next delivery is the record's last. Such a record is delivered alone, because another failure archives it. */
@@ -23,7 +26,10 @@ export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boo
   return deliveryCount >= deliveryLimit - 1
 }
 
-/** The delivery count from which a record is suspected of crashing its consumer. It is 1 only if the second attempt is the last. */
+/**
+ * The delivery count from which a record is suspected of crashing its consumer: half the limit and at least 2, but no later than the
+ * last attempt.
+ */
 function suspectThreshold(deliveryLimit: number): number {
   return Math.min(Math.max(2, Math.ceil(deliveryLimit / 2)), deliveryLimit - 1)
 }
@@ -36,7 +42,7 @@ export class Acquisition {
   #count = 0
   #maxRecords: number
   #isExact: boolean
-  /** The delivery count of the suspect records that this acquisition is restricted to. Undefined for ordinary records. */
+  /** Set if this acquisition takes only repeatedly failed records: the delivery count that they must have. Otherwise undefined. */
   #isolatedCount: number | undefined
 
   constructor(request: AcquisitionRequest, scope: AcquisitionScope = 'last-attempt') {
@@ -56,12 +62,12 @@ export class Acquisition {
     return this.#count >= this.#maxRecords
   }
 
-  /** True if it holds repeatedly failed records, in which case the response must carry no others. */
+  /** True if repeatedly failed records were acquired. The response must then carry no other records. */
   get isIsolated(): boolean {
     return this.#count > 0 && this.#isolatedCount !== undefined
   }
 
-  /** Whether limits apply within a record batch too. */
+  /** Whether the record limit is strict, so that acquisition may stop in the middle of a record batch. */
   get isExact(): boolean {
     return this.#isExact
   }
@@ -83,7 +89,7 @@ export class Acquisition {
     }
     const isolated = deliveryCount >= suspectFrom ? deliveryCount : undefined
     if (isolated !== this.#isolatedCount) {
-      // Stop here, so that the next fetch starts with these records.
+      // These records must not share a response with the ones acquired so far. Stop here; the next fetch starts with them.
       this.#maxRecords = 0
       return 0
     }

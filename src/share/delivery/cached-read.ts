@@ -12,7 +12,7 @@ import type { OffsetSpan } from '../state/share-state.ts'
 /** A record batch, together with any offset gap that precedes it. */
 export interface CachedBatch extends OffsetSpan {
   readonly read: CachedRead
-  /** The offsets that hold deliverable records. Empty for markers, aborted batches and fillers. */
+  /** The offsets that hold deliverable records. Empty for transaction markers, aborted batches and empty batches. */
   readonly spans: readonly OffsetSpan[]
   readonly chunk: Uint8Array
   readonly at: number
@@ -99,7 +99,7 @@ function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
     return spans
   } catch (error) {
     if (!(error instanceof BadBatchError)) throw error
-    // A copied batch that can't be decoded is delivered as it is, until it runs out of attempts.
+    // The batch can't be decoded, so assume that every offset holds a record. It is delivered as is until it runs out of attempts.
     return [{ firstOffset, lastOffset }]
   }
 }

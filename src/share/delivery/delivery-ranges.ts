@@ -104,7 +104,10 @@ export class DeliveryRanges {
   }
 }
 
-/** Asserts the transitions shown in `delivery-window.ts`. An undelivered offset may take any state when stored state is loaded. */
+/**
+ * Asserts that the state change is one of those listed in `delivery-window.ts`. A never-delivered offset may change to any state,
+ * because loading stored state does that.
+ */
 function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
   const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
   assert(!isDeliveryDone(from.state), 'a finished record changes its state')
@@ -134,7 +137,7 @@ function pushJoined(pieces: DeliveryRange[], range: DeliveryRange): void {
   else pieces[pieces.length - 1] = { ...last, lastOffset: range.lastOffset }
 }
 
-/** Whether two ranges can be merged. Finished records always can, because nothing depends on how they finished. */
+/** Whether two ranges can be merged. Two finished ranges always can, because acknowledged and archived records are treated alike. */
 function isAlike(a: RecordDelivery, b: RecordDelivery): boolean {
   if (isDeliveryDone(a.state)) return isDeliveryDone(b.state)
   return (

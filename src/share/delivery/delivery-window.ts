@@ -1,4 +1,5 @@
-// The state machine of a share partition (KIP-932). It is pure: time is a parameter, and what must become durable is taken out as data.
+// The state machine of a share partition (KIP-932). It does no I/O: time is a parameter, and the caller persists the changes that
+// `takeUpdate` returns.
 //
 //   AVAILABLE → ACQUIRED → ACKNOWLEDGED                 accepted
 //                        → AVAILABLE                    released, lock expired or session closed; perhaps after a back-off
@@ -43,7 +44,10 @@ export interface DeliveryRules {
   readonly backoffMaxMs: number
 }
 
-/** The current time on both clocks. Intervals use the monotonic clock; the wall clock only carries a back-off to the next leader. */
+/**
+ * The current time on both clocks. Deadlines use the monotonic clock. The wall clock is used only to persist a back-off, so that the
+ * next leader can continue it.
+ */
 export interface DeliveryTime {
   readonly monotonicMs: number
   readonly wallMs: number
@@ -70,7 +74,7 @@ export class DeliveryWindow {
     this.#totals = { ...stored.totals }
     for (const batch of stored.stateBatches) {
       const { deliveryState: state, deliveryCount: count } = batch
-      // The clock of the previous leader may have been ahead.
+      // Cap the remaining wait at the configured back-off, because the previous leader's clock may have been ahead.
       const waitMs = Math.min(batch.retryAtMs - now.wallMs, this.#backoffMs(count))
       const dueMs = state === AVAILABLE && waitMs > 0 ? this.#trackDeadline(now.monotonicMs + waitMs) : 0
       const isRejected = state === ARCHIVING && count < rules.deliveryLimit
@@ -262,7 +266,7 @@ export class DeliveryWindow {
     const { state: deliveryState, count: deliveryCount } = delivery
     assert(deliveryState !== ACQUIRED, 'a lock is about to be stored')
     const length = this.#changes.push({ firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs })
-    // While the coordinator is unavailable, changes must not outgrow the state that they lead to.
+    // Merge the pending changes when there are too many, so that they don't grow without bound while the share coordinator is unavailable.
     if (length > 4 * (this.#ranges.all.length + OVERSHOOT_MAX)) {
       this.#changes = normalized(this.#changes, this.startOffset)
     }

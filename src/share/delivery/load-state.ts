@@ -1,5 +1,5 @@
-// How the leader of a partition takes over a share partition: it reads the state, which fences earlier leaders, and chooses the start
-// offset if the group has none yet.
+// Loads a share partition's state on the partition's leader. Reading the state fences earlier leaders. If the group has no start
+// offset yet, one is chosen and persisted.
 
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { parseOffsetReset } from '../../base/config/offset-reset.ts'
@@ -9,7 +9,7 @@ import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSour
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, type ShareStateReport, StateCommandKind } from '../state/state-commands.ts'
 
-/** Uses the same error code as Kafka, which clients retry. */
+/** The error for a share partition that has no state. Kafka uses the same error code, and clients retry it. */
 export const NO_SHARE_STATE: ShareOutcome = {
   errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
   errorMessage:
@@ -26,10 +26,13 @@ export interface ShareStateLoadOptions {
   readonly nowMs: number
 }
 
-/** Returns the state, or else the outcome to report to fetches meanwhile. That is a success if the consumer only has to wait. */
+/**
+ * Returns the loaded state. If it can't be loaded now, returns the outcome to report to fetches until the next attempt: success if
+ * the consumer only has to wait.
+ */
 export async function loadShareState(load: ShareStateLoadOptions): Promise<ShareStateReport | ShareOutcome> {
   const { id, leaderEpoch, source, client } = load
-  // The restore sets the start offset before it releases the topic.
+  // Don't load while the topic is being restored, because the restore will set the start offset.
   if (source.isRestoring) return SHARE_SUCCESS
   const reader = { leaderEpoch, eraStarts: source.eraStarts }
   const read = await client.send(newStateCommand(StateCommandKind.READ, id, reader))

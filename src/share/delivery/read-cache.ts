@@ -1,4 +1,4 @@
-// Bounds the memory of the reads that this node's share partitions keep, and of those in progress.
+// Limits the memory that this node's share partitions use for cached and in-progress log reads.
 
 import { assert } from '../../base/assert.ts'
 import type { CachedRead } from './cached-read.ts'

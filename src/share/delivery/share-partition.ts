@@ -49,9 +49,12 @@ interface Loaded {
   reader: ShareReader
 }
 
-/** The delay grows only while the group has no state for the partition. Members are assigned only partitions with state. */
+/**
+ * The back-off between load attempts. It grows only while the group has no state for the partition, which can't happen for an
+ * assigned partition.
+ */
 const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
-/** An idle share partition learns within this time that its state was reset or deleted. */
+/** How often an idle share partition checks with the coordinator whether its state was reset or deleted. */
 const VERIFY_INTERVAL_MS = 10_000
 /** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
@@ -91,7 +94,7 @@ export class SharePartition {
     })
   }
 
-  /** False once it is closed, or about to be because this node has lost the leadership. */
+  /** False if the share partition is closed, or if this node is no longer the leader in its epoch. */
   get isOpen(): boolean {
     return !this.#closed && this.source.leaderEpoch === this.leaderEpoch
   }
@@ -168,7 +171,10 @@ export class SharePartition {
     return this.#firstAvailable() !== undefined
   }
 
-  /** Whether `acquire` would start with a last attempt. False until its batch is in memory, so that a failing read pauses no member. */
+  /**
+   * Whether the next record to acquire is on its last delivery attempt. Returns false until the record's batch is in memory, so that
+   * a failing read never pauses a member.
+   */
   isLastAttemptNext(): boolean {
     const offset = this.#firstAvailable()
     if (offset === undefined) return false
@@ -336,7 +342,7 @@ export class SharePartition {
     this.#closeIfUnused()
   }
 
-  /** Runs after any change that may have made records available or archiving. */
+  /** Runs after any change that may have made records available for delivery or moved them to ARCHIVING. */
   #afterChange(): void {
     if (this.#closed) return
     this.#scheduleFlushAndTimer()

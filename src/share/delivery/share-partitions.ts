@@ -1,5 +1,5 @@
-// The share partitions in this node's memory. They belong to partitions that it leads, and stay while sessions use them or dead
-// letters are pending.
+// The share partitions loaded on this node, which leads their topic partitions. Each stays in memory while a session uses it or its
+// dead letters are pending.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { type SharePartitionId, sharePartitionKey, type ShareSource } from '../ports.ts'

@@ -54,7 +54,10 @@ export class ShareReader {
     return this.#readCovering(offset)?.batchAt(offset)
   }
 
-  /** The bytes available from the offset on, for `minBytes`. Infinity if that is more than a single read returns. */
+  /**
+   * The number of bytes available from the offset on, for the fetch's `minBytes` check. Infinity if there is more than one read
+   * returns.
+   */
   bytesFrom(offset: number): number {
     const { source, cache } = this.#options
     const known = this.#reads.find((read) => read.covers(offset))
@@ -106,7 +109,7 @@ export class ShareReader {
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
     const read = new CachedRead(offset, records, aborted)
     const { cache } = this.#options
-    // Keep the read that reaches further, and evict the other.
+    // At most two reads are cached. To make space for the new one, evict the one that ends at the lower offset.
     const [, spare] = this.#reads.toSorted((a, b) => b.nextOffset - a.nextOffset)
     if (spare !== undefined) cache.remove(spare)
     cache.add(read, () => (this.#reads = this.#reads.filter((other) => other !== read)))
@@ -125,7 +128,7 @@ export class ShareReader {
   }
 }
 
-/** Maps a read error to a code that share consumers expect, because they fail on any other. */
+/** Maps a read error to one of the codes that share consumers handle. Any other code would be fatal to them. */
 function fetchErrorOf(errorCode: ErrorCode): ErrorCode {
   switch (errorCode) {
     // The log start offset has moved. The next attempt will start from there.

@@ -15,7 +15,7 @@ export interface StateWriterOptions {
 }
 
 const WRITES_IN_FLIGHT_MAX = 3
-/** How long a change that no request waits for may linger, so that another write can carry it. */
+/** How long a change may be delayed if no request waits for it, so that it can be batched into another write. */
 const LINGER_MS = 50
 
 export class StateWriter {
@@ -54,7 +54,7 @@ export class StateWriter {
     this.#linger ??= this.#options.timers.after(LINGER_MS, () => void this.flush())
   }
 
-  /** Stops the writer after one last write of pending changes, which takes effect unless the next leader has already read the state. */
+  /** Stops the writer after one last write of pending changes. That write is fenced if the next leader has already read the state. */
   stop(): void {
     this.#stopped = true
     if (this.#linger !== undefined) void this.flush()
@@ -73,7 +73,10 @@ export class StateWriter {
     })
   }
 
-  /** Succeeds only if all earlier in-flight writes do too, because the caller may rely on changes that they carry. */
+  /**
+   * Writes the pending changes. Reports success only if all earlier in-flight writes succeed too, because the caller's changes may be
+   * in one of those.
+   */
   async #write(): Promise<ErrorCode> {
     const taken = this.#options.takeUpdate()
     const update = this.#unconfirmed === undefined ? taken : mergeProgress(this.#unconfirmed, taken)

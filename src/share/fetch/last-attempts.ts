@@ -1,11 +1,14 @@
 // Ensures that a record on its last delivery attempt is the only record that its member holds in the whole cluster. A client merges
-// the responses of all nodes into one poll, so if another record crashed it, this one would be archived unprocessed.
+// the responses of all nodes into one poll, so if another record crashed the client, this record would be archived unprocessed.
 //
-//   asking ──▶ waiting ──▶ granted ──▶ delivered      a reservation of a member, by the node that has the last attempt
+// The node that has the record reserves the member. A reservation goes through these phases:
+//
+//   asking ──▶ waiting ──▶ granted ──▶ delivered
 //      └───────────────────────▲
 //
-// While a reservation lasts, no node delivers other records to the member. It is granted once the member holds no locks anywhere. The
-// other nodes' pauses are leases, so they expire if this node fails. If two nodes reserve the same member, the lower node id wins.
+// During a reservation, all nodes pause other deliveries to the member. The reservation is granted once the member holds no locks
+// anywhere. Pauses are leases, so they expire if the reserving node fails. If two nodes reserve the same member, the lower node id
+// wins.
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
@@ -49,7 +52,10 @@ interface Reservation extends LastAttempt {
 const PAUSE_LEASE_MS = 3_000
 const WAITING_INTERVAL_MS = 100
 const RENEWAL_INTERVAL_MS = 500
-/** How long a grant lasts. A member that fetches from one node at a time needs a while to return to this one. */
+/**
+ * How long a granted reservation waits for the member's fetch. A member that fetches from one node at a time may need a while to
+ * reach this node again.
+ */
 const GRANT_MS = 5_000
 
 export class LastAttemptIsolation {
@@ -65,13 +71,16 @@ export class LastAttemptIsolation {
     this.#calls = new SharePauseRpc(options.cluster.calls, (from, request) => this.#onPause(from, request))
   }
 
-  /** Decides what a fetch may acquire. If `next` is a last attempt within its reach, reserves the member for it unless already reserved. */
+  /**
+   * Decides what a fetch may acquire. `next` is a record on its last delivery attempt that the fetch could take; if given, the member
+   * is reserved for that record unless it already has a reservation.
+   */
   permit(session: ShareSession, next: LastAttempt | undefined): FetchPermit {
     const key = sessionKey(session)
     if (this.#pauses.has(key)) return 'paused'
     const reservation = this.#reservations.get(key) ?? (next && this.#reserve(session, next))
     if (reservation === undefined) return 'free'
-    // Another member may have taken the record since the grant.
+    // Check again that the record is still available, because another member may have taken it since the reservation was granted.
     if (reservation.phase === 'granted' && reservation.partition.isLastAttemptNext()) return reservation
     return reservation.phase === 'asking' ? 'asking' : 'paused'
   }
@@ -100,7 +109,7 @@ export class LastAttemptIsolation {
       key,
       partition,
       phase: 'asking',
-      // Limit the wait, because a member that keeps renewing its locks may never be idle, and must not be starved.
+      // Set a deadline for the member to release its locks. A member that keeps renewing them would otherwise stay paused forever.
       untilMs: this.#options.env.clock.monotonicMs() + this.#lockMs(session),
       timer: undefined,
     }
@@ -117,7 +126,7 @@ export class LastAttemptIsolation {
     if (this.#isObsolete(reservation)) return this.#end(reservation)
     this.#advance(reservation, isIdleElsewhere)
     if (phase === 'asking') session.fetch?.wake()
-    // The member was busy when that fetch arrived, and may have failed since. Only a new fetch shows that it is alive.
+    // End the waiting fetch without records. The member may have crashed since sending it, so only a new fetch gets the last attempt.
     else if (phase === 'waiting' && reservation.phase === 'granted') session.fetch?.interrupt()
   }
 
@@ -187,7 +196,8 @@ export class LastAttemptIsolation {
     leases?.get(from)?.cancel()
     if (leases?.delete(from) !== true || leases.size > 0) return
     this.#pauses.delete(key)
-    // End the waiting fetch: the other node's record may have crashed the member, and a dead member must not acquire the next record.
+    // End the waiting fetch without records. The record that the other node delivered may have crashed the member, and a dead member
+    // must not acquire more records.
     this.#options.sessions.get(member)?.fetch?.interrupt()
   }
 

@@ -15,7 +15,7 @@ export const SHARE_PAUSE_RPC = defineRpc({
   request: structBody('SharePauseRequest', [
     field('groupId', string),
     field('memberId', string),
-    // Replaces the caller's earlier pause of the member. 0 ends it.
+    // How long to pause the member. Replaces the calling node's earlier pause; 0 ends the pause.
     field('durationMs', int32),
   ]),
   // True if the member is paused on the responding node and holds no locks there.
@@ -27,7 +27,7 @@ export type PauseRequest = RpcRequestOf<typeof SHARE_PAUSE_RPC>
 export class SharePauseRpc {
   readonly #calls: ShareCluster['calls']
 
-  /** `serve` returns `isIdle`. */
+  /** `serve` handles incoming pause requests, and returns whether the member is paused and holds no locks. */
   constructor(calls: ShareCluster['calls'], serve: (from: NodeId, request: PauseRequest) => boolean) {
     this.#calls = calls
     SHARE_PAUSE_RPC.serve(calls, (request, from) => ({ isIdle: serve(from, request) }))

@@ -29,7 +29,10 @@ const LIMITS = [
     ofPrincipal: 'chronik.share.session.partitions.per.principal.max',
   },
 ] as const
-/** A principal's default fraction of the node's limit. User:ANONYMOUS is exempt, because without authentication it covers all clients. */
+/**
+ * The fraction of the node's limit that one principal may use by default. User:ANONYMOUS is exempt, because without authentication
+ * all clients share that principal.
+ */
 const DEFAULT_PRINCIPAL_FRACTION = 0.75
 
 export class SessionLimits {

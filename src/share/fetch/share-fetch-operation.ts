@@ -156,7 +156,8 @@ export class ShareFetchOperation implements ShareWaiter {
       return
     }
     const attached = session.attachment(target.key)
-    // Block reentrant wakes: opening may close a deposed share partition, whose waiters may do the same and wake this fetch.
+    // Suppress `wake` during `open`. Opening may close a share partition of an earlier leader epoch, which wakes other fetches and,
+    // through them, this one.
     this.#outstanding++
     const partition = attached?.partition ?? partitions.open({ ...target.of, groupId: session.groupId }, source)
     this.#outstanding--
@@ -206,7 +207,10 @@ export class ShareFetchOperation implements ShareWaiter {
     return bytes >= Math.min(minBytes, maxBytes)
   }
 
-  /** `scope` applies to the first partition that has records. */
+  /**
+   * Acquires records from the ready partitions. `scope` applies only to the first partition that yields records; later ones yield
+   * only ordinary records.
+   */
   #acquire(ready: readonly Target[], scope: AcquisitionScope): void {
     const { session, caller, limits } = this.#options
     let { maxRecords } = limits

@@ -12,12 +12,13 @@ import { SessionLimits } from './session-limits.ts'
 
 const EPOCH_MAX = 2 ** 31 - 1
 /**
- * The limit of unknown partitions per session. They must be kept, because this node's metadata may lag the client's, and a client
- * names a partition only once. With the default limits, their total stays below `chronik.share.session.partitions.max`.
+ * The maximum number of partitions per session that this node does not know. They can't simply be dropped, because the node's
+ * metadata may lag and a client adds each partition only once. With the default limits, their total stays below
+ * `chronik.share.session.partitions.max`.
  */
 const UNKNOWN_PARTITIONS_MAX = 100
 
-/** A session's use of a share partition. */
+/** Links a session to a share partition that it fetches from or holds locks in. */
 export interface ShareAttachment {
   readonly partition: SharePartition
   /** A share partition that was already in memory must be verified with the coordinator, because it may predate an offset reset. */
@@ -34,7 +35,7 @@ export class ShareSession {
   /** The partitions to fetch, by `topicPartitionKey`. A partition that returned records moves to the end. */
   readonly partitions = new Map<string, ShareTopicPartition>()
   readonly #attachments = new Map<string, ShareAttachment>()
-  /** The keys of attachments that are no longer fetched from. They stay while the member has records to acknowledge. */
+  /** Keys of partitions that were removed from the session. They stay attached while the member still has records to acknowledge. */
   readonly #forgotten = new Set<string>()
   /** The epoch that the next request must carry. */
   epoch = 1
@@ -69,7 +70,10 @@ export class ShareSession {
     return attachment
   }
 
-  /** Removes partitions from the session. They no longer count against its limits, so they are detached once they have no locks. */
+  /**
+   * Removes partitions from the session. Each is detached as soon as the member holds no locks in it, because it no longer counts
+   * against the session limits.
+   */
   forget(partitions: readonly ShareTopicPartition[]): void {
     for (const key of partitions.map(topicPartitionKey)) {
       if (this.partitions.delete(key)) this.#forgotten.add(key)

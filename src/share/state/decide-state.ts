@@ -67,7 +67,7 @@ export function decideStateCommand(
   }
 }
 
-/** Whether the state was initialized after the group coordinator decided on the command. */
+/** Whether the command is stale, because the state was initialized again after the group coordinator issued the command. */
 function isFenced(state: ShareSnapshot | undefined, command: StateCommand): boolean {
   if (state === undefined) return false
   return state.stateEpoch > command.stateEpoch || state.createTimestamp !== command.createTimestamp
@@ -82,7 +82,7 @@ function initialize(
   const { stateEpoch, startOffset } = command
   if (stateEpoch < 0 || startOffset < UNSET_START_OFFSET) return refuse(ErrorCode.INVALID_REQUEST)
   if (state === undefined && !hasRoom()) return refuse(ErrorCode.POLICY_VIOLATION)
-  // A retry must not undo what was consumed since the first attempt.
+  // The same state epoch means that this is a retry. Don't initialize again, which would discard the progress made since.
   if (state?.stateEpoch === stateEpoch) return { result: SUCCEEDED }
   if (isFenced(state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
   assert(stateEpoch > (state?.stateEpoch ?? -1), 'state is replaced without a higher state epoch')
@@ -109,7 +109,7 @@ function read(
   if (leaderEpoch < state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
   // Find the earliest accepted data loss that this state does not reflect yet. There may be several.
   const loss = eraStarts.find(({ era }) => era > epochEraOf(asLeaderEpoch(state.leaderEpoch)))
-  // State with leader epoch -1 has not been read by any leader, so leave it as the operator set it.
+  // Discard the state of the lost offsets. Skip this if no leader has read the state yet (epoch -1), to keep what the operator set.
   if (loss !== undefined && state.leaderEpoch >= 0) {
     const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
     const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
@@ -137,7 +137,8 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
 function write(stored: StoredShareState, command: StateCommand, context: StateDecisionContext): StateDecision {
   const { state } = stored
   if (command.stateEpoch !== state.stateEpoch) return refuse(ErrorCode.FENCED_STATE_EPOCH)
-  // Reject a higher epoch too: that leader has not read this state, only an earlier one that was deleted or reset.
+  // Require the exact leader epoch. A leader with a higher epoch has not read this state, only an earlier one that was since deleted
+  // or reset.
   if (command.leaderEpoch !== state.leaderEpoch) return refuse(ErrorCode.FENCED_LEADER_EPOCH)
   const changesNothing =
     command.stateBatches.length === 0 &&
@@ -165,7 +166,7 @@ function recordOf(
   return { id, type: 'update', value }
 }
 
-/** Checked before a record is written, never on replay: stored state must always load. */
+/** Asserts that the state is valid before it is written. Not called on replay, because stored state must always load. */
 function assertStorable({ startOffset, stateBatches }: DeliveryProgress): void {
   let next = startOffset
   for (const { firstOffset, lastOffset, deliveryState } of stateBatches) {

@@ -83,7 +83,7 @@ export function mergeStateBatches(
   }
 }
 
-/** The last offset before the batch's coverage changes, starting from `at`. */
+/** Returns the last offset of the run that starts at `at` and lies entirely inside or entirely outside the batch. */
 function lastUnchanged(batch: StateBatch | undefined, at: number): number {
   if (batch === undefined) return Infinity
   return batch.firstOffset > at ? batch.firstOffset - 1 : batch.lastOffset

@@ -16,7 +16,7 @@ interface Queued {
 }
 
 const RETRY_MS = 50
-/** Limits concurrent RPCs to one node, because the peer's limit is shared by all RPC methods. */
+/** Limits concurrent share state RPCs to one node, so that they don't use up the concurrency limit that all RPC methods share. */
 const CALLS_PER_NODE_MAX = 32
 /** For sizing an RPC, one command counts as this many state batches. */
 const COMMAND_WEIGHT = 40

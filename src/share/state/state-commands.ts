@@ -26,7 +26,7 @@ export const StateCommandKind = {
   INITIALIZE: 0,
   /** Returns the whole state, and fences leaders with an epoch below `leaderEpoch`. */
   READ: 1,
-  /** Merges an update. An update without changes is not written, and only proves that both epochs are current. */
+  /** Merges an update into the state. An empty update writes nothing and only verifies the leader epoch and the state epoch. */
   WRITE: 2,
   /** Removes the state, unless it was initialized after `stateEpoch`. */
   DELETE: 3,

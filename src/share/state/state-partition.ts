@@ -19,7 +19,10 @@ export interface ShareStatePartitionOptions {
   readonly log: ReplicatedLog
   readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp'>
   readonly hasRoom: () => boolean
-  /** Called periodically while records await their dead letters, because a new leader of their partition does not know about them. */
+  /**
+   * Called periodically with the share partitions that have unwritten dead letters. Their leaders must be reminded, because a newly
+   * elected leader does not know about them.
+   */
   readonly onDeadLettersOwed: (ids: readonly SharePartitionId[]) => void
 }
 
@@ -89,7 +92,7 @@ export class ShareStatePartition {
       results.push(decision.result)
       return decision.record
     })
-    // A commit in this epoch confirms the leadership and every earlier write, as a read barrier would.
+    // If records were written, their commit confirms the leadership and all earlier writes. Otherwise confirm both explicitly.
     const errorCode = await (written ?? this.#confirm())
     return errorCode === ErrorCode.NONE ? results : commands.map(() => emptyStateResult(errorCode))
   }
@@ -99,14 +102,18 @@ export class ShareStatePartition {
     const { cluster } = this.#options
     const isUnknown = ({ id }: StoredShareState): boolean => cluster.topicById(id.topicId) === undefined
     const unknown = [...(this.#latest?.all() ?? [])].filter(isUnknown)
-    // This node's metadata may lag. The topic existed before its state did, so only its absence after catching up proves the deletion.
+    // Refresh the metadata first, because a topic may be unknown only because this node lags. If it is still unknown afterwards, it
+    // was deleted.
     if (unknown.length === 0 || !(await cluster.catchUp())) return
     await this.#write(unknown.filter(isUnknown), (tip, { id }) =>
       tip.get(id) === undefined ? undefined : { id, type: 'tombstone' },
     )
   }
 
-  /** Confirms results that wrote nothing, because they may depend on pending writes or on a leadership that has ended. */
+  /**
+   * Waits for pending writes and confirms the leadership. Needed for commands that wrote nothing, whose results could otherwise be
+   * uncommitted or stale.
+   */
   async #confirm(): Promise<ErrorCode> {
     const [flushed, confirmed] = await Promise.all([this.#partition.flushed(), this.#partition.confirm()])
     return flushed === ErrorCode.NONE ? confirmed : flushed
@@ -192,14 +199,20 @@ export class ShareStatePartition {
     await log.advanceLogStart(asOffset(offset))
   }
 
-  /** Each share partition has a committed snapshot at or above this offset, or a committed tombstone. */
+  /**
+   * The offset below which the log can be pruned: every share partition has a committed snapshot at or above it, or a committed
+   * tombstone.
+   */
   #oldestNeededOffset(): number {
     let oldest = this.#appliedTo
     for (const { snapshotOffset } of this.#committed.all()) oldest = Math.min(oldest, snapshotOffset)
     return oldest
   }
 
-  /** Snapshots cold share partitions, but only while most of the log is obsolete, so that an idle coordinator writes nothing. */
+  /**
+   * Writes new snapshots of rarely updated share partitions so that the log can be pruned. Does nothing unless most of the log is
+   * obsolete, so an idle coordinator writes nothing.
+   */
   #snapshotColdPartitions(): Promise<ErrorCode> | undefined {
     const { env, cluster } = this.#options
     if (this.#appliedTo - this.#oldestNeededOffset() <= 2 * this.#committed.size) return undefined

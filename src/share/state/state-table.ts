@@ -23,7 +23,7 @@ export function applyStateRecord(
   if (record.type === 'snapshot') {
     return { id: record.id, state: record.value, snapshotOffset: offset, updateCount: 0 }
   }
-  // This update's snapshot was pruned, which means that a later snapshot or a tombstone follows.
+  // Ignore an update whose snapshot was pruned. A later snapshot or a tombstone follows in the log.
   if (stored === undefined) return undefined
   const { leaderEpoch, deliveryCompleteCount } = record.value
   const progress = mergeProgress(stored.state, record.value)

@@ -50,7 +50,7 @@ class Pair {
   batches: ModelBatch[] = []
   /** Everything below this offset is in a segment file. */
   cleanTo = 0
-  /** Appends that are not in a segment yet, so that writes may still reference them. */
+  /** Appends that are not in a segment yet. Their bytes must stay intact, because disk writes may still reference them. */
   written: { readonly end: number; readonly kept: Uint8Array; readonly was: Buffer }[] = []
   /** Truncated appends, which writes may reference indefinitely. */
   readonly abandoned: Pair['written'] = []

@@ -1,5 +1,5 @@
-// The recent batches of one log, in memory. The chunks are contiguous and extend to the log's accepted end. Appends are copied into
-// them, so network buffers die young and many small batches share one object. Bytes in a chunk never change.
+// The most recent batches of one log, cached in memory as contiguous chunks up to the log end. Appends are copied into the chunks, so
+// that network buffers can be freed early and many small batches share one allocation. Bytes in a chunk never change.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import {
@@ -13,7 +13,10 @@ import { newPiece, type Piece } from './piece.ts'
 import type { ReadRequest, StoredBytes } from '../store.ts'
 import { SHARED_CHUNK_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
-/** A log's chunks reach this size after a few appends. A smaller buffer costs more CPU time than the appends that fill it. */
+/**
+ * The chunk size that an active log reaches after a few appends. Allocating a smaller buffer costs more CPU time than the appends
+ * that fill it.
+ */
 const SMALL_CHUNK_BYTES = 8 * 1024
 /** A shared chunk must fit at least this many appends, or too much of it would be wasted. */
 const APPENDS_PER_CHUNK_MIN = 3
@@ -27,7 +30,7 @@ export class LogTail {
   /** Entries before index `#from` have been evicted and are undefined. */
   #chunks: (TailChunk | undefined)[] = []
   #from = 0
-  /** Chunks before this index are clean. */
+  /** The index of the first chunk that is not fully in a segment file yet. */
   #heldFrom = 0
   /** Bytes appended since the last `markClean`. */
   #newBytes = 0
@@ -38,7 +41,10 @@ export class LogTail {
     this.#cache = cache
   }
 
-  /** Adds batches to the tail. The returned piece's memory stays unchanged until `markClean` has passed it. */
+  /**
+   * Adds batches to the tail. The memory of the returned append stays valid until `markClean` is called with its end offset or a
+   * later one.
+   */
   append(data: Uint8Array, batches: readonly BatchSummary[]): Piece {
     const base = batches[0]!.baseOffset
     const end = asOffset(batches[batches.length - 1]!.lastOffset + 1)
@@ -51,7 +57,7 @@ export class LogTail {
     return piece
   }
 
-  /** Takes over the next piece that recovery loaded, without copying it. Pieces that share memory fill it from its start. */
+  /** Adds an append that recovery loaded, without copying it. Consecutive appends that share a buffer must fill it from its start. */
   adopt(piece: Piece): void {
     const { base, memory } = piece
     const last = this.#chunks.at(-1)
@@ -104,8 +110,8 @@ export class LogTail {
   }
 
   /**
-   * Like `markClean`, for data below `offset` that is in a segment or was deleted. Its memory is not reused, because the journal may
-   * still be writing it.
+   * Like `markClean`, but the chunks' memory is not returned to the pool, because the journal may still be writing it. The data below
+   * `offset` must be in a segment or deleted.
    */
   markCleanWithoutReuse(offset: Offset): void {
     for (let i = this.#heldFrom; (this.#chunks[i]?.end ?? Infinity) <= offset; i++) {
@@ -167,7 +173,7 @@ export class LogTail {
   read(request: ReadRequest): StoredBytes | undefined {
     const last = this.#chunks.at(-1)
     if (last === undefined || request.from < last.base || request.from >= last.end) return this.#readChunks(request)
-    // Followers and consumers without lag read from the newest chunk alone.
+    // Fast path: followers and consumers that are caught up read only from the newest chunk.
     const { at, bytes, next } = partOf(last, request, request.maxBytes, true)
     return { chunks: [last.memory.subarray(at, at + bytes)], bytes, next, release: this.#cache.lend(last) }
   }

@@ -11,7 +11,10 @@ export interface PooledBuffer {
 const DEFAULT_KEPT_BYTES_MAX = 16 * 1024 * 1024
 const BUFFER_BYTES_MIN = 256
 const LARGE_BYTES_MIN = 64 * 1024
-/** How many times larger than requested a reused buffer may be. Lower for small buffers, because thousands of logs may each hold one. */
+/**
+ * How many times larger than requested a reused buffer may be. The factor is lower for small buffers, because thousands of logs may
+ * each hold one.
+ */
 const OVERSIZE_MAX = { small: 2, large: 4 }
 
 export class MemoryPool {
@@ -38,8 +41,8 @@ export class MemoryPool {
   }
 
   /**
-   * Returns a buffer of at least `length` bytes. A new one may be 25% longer. A reused one is not zeroed and may be several times as
-   * long, because with varying sizes the pool would otherwise drop buffers of one size while allocating another.
+   * Returns a buffer of at least `length` bytes. A new buffer may be 25% longer. A reused buffer is not zeroed and may be several
+   * times longer, which keeps the reuse rate high when requested sizes vary.
    */
   take(length: number): Uint8Array {
     const least = sizeFor(length)

@@ -1,5 +1,5 @@
-// A piece is one append that is not in a segment yet. A node holds up to a few hundred thousand for seconds, so each is one flat
-// object. Views and batch summaries are derived from its memory on demand.
+// A `Piece` is one append that is not in a segment file yet. A node may hold a few hundred thousand of them for seconds, so each is a
+// single flat object. Views and batch summaries are derived from its memory on demand.
 
 import type { Offset } from '../../base/brand.ts'
 import { maxTimestampAt } from '../../records/batch-header.ts'
@@ -12,7 +12,7 @@ export interface JournalLocation {
   readonly crc: number
 }
 
-/** Whole batches that were appended together. A truncation may shorten it. */
+/** The record batches of one append that is not in a segment file yet. A truncation may shorten it. */
 export interface Piece {
   readonly base: Offset
   /** Exclusive. */
@@ -22,7 +22,7 @@ export interface Piece {
   /** The batches begin at index `at`. Empty until recovery has loaded them. */
   memory: Uint8Array
   at: number
-  /** The location of the newest copy in the journal: the file's sequence number, and the position in that file. */
+  /** Where the append was last written in the journal: the file's sequence number, and the position in that file. */
   sequence: number
   position: number
   /** The size and CRC of the blob as journaled, before any truncation. The size is 0 until it is journaled. */
@@ -39,7 +39,7 @@ export function newPiece(batches: Batches, memory: Uint8Array, at: number): Piec
   return { base, end, bytes, maxTimestampMs, memory, at, sequence: 0, position: 0, blobBytes: 0, blobCrc: 0 }
 }
 
-/** A piece that recovery found in the checkpoint or the journal. */
+/** Creates an append that recovery found in the checkpoint or the journal. Its bytes are loaded later. */
 export function storedPiece(batches: Batches, place: JournalLocation): Piece {
   const piece = newPiece(batches, NOT_LOADED, 0)
   piece.sequence = place.sequence
@@ -51,10 +51,10 @@ export function storedPiece(batches: Batches, place: JournalLocation): Piece {
 
 export const dataOf = ({ memory, at, bytes }: Piece): Uint8Array => memory.subarray(at, at + bytes)
 
-/** The max timestamp of the piece's first batch, which Kafka uses to determine a segment's age. */
+/** The max timestamp of the append's first batch, which Kafka uses to determine a segment's age. */
 export const firstTimestampOf = ({ memory, at }: Piece): number => maxTimestampAt(memory, at)
 
-/** Returns the bytes of consecutive pieces, merging those that are adjacent in memory (most are) into one view. */
+/** Returns the bytes of consecutive appends, merging those that are adjacent in memory (most are) into one view. */
 export function coalescedViews(pieces: readonly Piece[]): Uint8Array[] {
   const views: Uint8Array[] = []
   for (let i = 0; i < pieces.length;) {

@@ -6,7 +6,10 @@ import type { ReadRequest } from '../store.ts'
 
 /** The limit on the total size of read-ahead data. No read is started that would exceed it. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
-/** Unclaimed data is dropped after this time. Nothing is evicted earlier, because with many readers everything would be read twice. */
+/**
+ * Read-ahead data that no reader takes is dropped after this time. It is never evicted earlier, because with many readers that would
+ * cause everything to be read twice.
+ */
 const READ_AHEAD_EXPIRY_MS = 2_000
 
 export interface ReadAheadTask {
@@ -49,7 +52,7 @@ export class ReadAheadCache {
     this.#bytes += next.bytes
   }
 
-  /** Claims the read-ahead at `at`. Resolves to undefined if there is none that satisfies `request`. */
+  /** Removes and returns the read-ahead result at `at`. Resolves to undefined if there is none that satisfies `request`. */
   async take(at: ReadHint, request: ReadRequest): Promise<FileRead | undefined> {
     const next = this.#remove(at)
     if (next?.request.maxBytes !== request.maxBytes) return undefined
@@ -58,7 +61,7 @@ export class ReadAheadCache {
     return result.read.next <= request.below ? result : undefined
   }
 
-  /** Stops all read-ahead, so that none reopens a file that the store has closed. */
+  /** Stops all read-ahead, so that no background read reopens a file after the store has closed it. */
   close(): void {
     this.#closed = true
     for (const at of this.#waiting.keys()) this.#remove(at)

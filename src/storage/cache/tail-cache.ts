@@ -12,11 +12,11 @@ import { MemoryPool } from './memory-pool.ts'
 
 /** The estimated memory overhead of a chunk: its objects, buffer bookkeeping and array entries. */
 const CHUNK_OVERHEAD_BYTES = 384
-/** The estimated memory overhead of an append until it is in a segment: its piece and its checkpoint entry. */
+/** The estimated memory overhead of an append until it is in a segment: its `Piece` object and its checkpoint entry. */
 export const APPEND_OVERHEAD_BYTES = 200
 /** The maximum size of a chunk that several appends share. A larger chunk holds a single append. */
 export const SHARED_CHUNK_BYTES_MAX = 64 * 1024
-/** Pool sizes that cover normal fluctuation: a quarter of the tails' limit for small chunks, and tens of megabytes for large appends. */
+/** The sizes of the buffer pools for small and large chunks, chosen to absorb normal fluctuation in memory use. */
 const POOLED_BYTES_MAX = { small: 16 * 1024 * 1024, large: 64 * 1024 * 1024 }
 const NO_BYTES = new Uint8Array(0)
 
@@ -24,12 +24,12 @@ const NO_BYTES = new Uint8Array(0)
 export class TailChunk {
   base: Offset
   end: Offset
-  /** Emptied when the chunk is removed, so that a list that still references the chunk does not retain the bytes. */
+  /** The chunk's buffer. Cleared when the chunk is removed, so that leftover references to the chunk don't keep the bytes alive. */
   memory: Uint8Array
   /** The byte range of `memory` that holds the batches. */
   from = 0
   to = 0
-  /** Where the last read began. Most reads begin there or shortly after, and need not scan from the start. */
+  /** The position at which the last read began. Most reads begin there or shortly after, so they need not scan the chunk from its start. */
   readAt = 0
   state: 'held' | 'clean' | 'gone' = 'held'
   /** The bytes that this chunk counts against the cache. */

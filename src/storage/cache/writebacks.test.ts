@@ -35,7 +35,7 @@ async function opened(count: number, options: Partial<OpenStoreOptions> = {}) {
   return { world, store, logs, writebacks }
 }
 
-/** Sets up a log whose writeback hangs, and whose last append waits for it. */
+/** Sets up a log whose writeback hangs, so that its last append is blocked by backpressure. */
 async function heldBack(options: Partial<OpenStoreOptions> = {}) {
   const { world, store, logs } = await opened(1, options)
   const log = logs[0]!

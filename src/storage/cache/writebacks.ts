@@ -1,7 +1,8 @@
-// Decides when tails are written back to their segments, and bounds the memory that they take.
+// Decides when log tails (batches that are only in the journal and in memory) are written back to segment files, and bounds their
+// memory.
 //
-// A writeback costs as much CPU time as dozens of small appends, however short the tail, and its fsync delays the journal's. So tails stay
-// in the journal for as long as memory allows, and few are written at a time.
+// Even a short writeback costs as much CPU time as dozens of small appends, and its fsync delays the journal's fsync. So tails stay
+// in the journal for as long as memory allows, and few are written back at a time.
 
 import type { Timer } from '../../env/env.ts'
 import type { LogCommit } from '../journal/commit-group.ts'
@@ -12,15 +13,18 @@ import type { StoreEnv, StoreOptions } from '../options.ts'
 import type { DiskSpaceManager } from '../directory/space.ts'
 import { APPEND_OVERHEAD_BYTES } from './tail-cache.ts'
 
-/** Short tails are dominated by thread pool round trips rather than bytes, so many are written concurrently. */
+/** The maximum number of concurrent writebacks. It is high because a short tail's writeback mostly waits for thread pool round trips. */
 const WRITEBACKS_AT_ONCE = 16
 /** Writeback starts when the tails take this share of their limit. */
 const START_SHARE = 3 / 4
-/** A round of writebacks frees this share of the limit. The smaller it is, the longer the other tails can grow. */
+/** The fraction of the memory limit that one round of writebacks frees. A small fraction lets the remaining tails grow longer. */
 const ROUND_SHARE = 1 / 32
-/** The limit per `idleWritebackMs`, so that the partitions of a large topic that falls idle don't all hit the disk at once. */
+/**
+ * The maximum number of idle logs written back per `idleWritebackMs`, so that the partitions of a large idle topic don't all hit the
+ * disk at once.
+ */
 const IDLE_WRITEBACKS_MAX = 64
-/** The multiples of this number, modulo 1, spread evenly over the unit interval. */
+/** Used to jitter writeback thresholds, because its multiples modulo 1 spread evenly between 0 and 1. */
 const GOLDEN_RATIO = 0.618034
 
 export interface WritebackSchedulerDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
@@ -52,7 +56,7 @@ export class WritebackScheduler {
   /** Called after each group commit, to queue the writebacks that are due. */
   committed(commits: readonly LogCommit[]): void {
     for (const { log } of commits) {
-      // A tail keeps its size during its writeback, so `canWriteBack` prevents it from being queued twice.
+      // `tailBytes` does not shrink until a writeback ends, so check `canWriteBack` to avoid queuing the log again meanwhile.
       const isDue = log.state.tailBytes >= this.#tailBytesMax(log)
       if (isDue && this.#deps.files.canWriteBack(log)) this.#queued.add(log)
       if (log.state.tailBytes > 0) this.#armIdleTimer()
@@ -67,8 +71,8 @@ export class WritebackScheduler {
   }
 
   /**
-   * Backpressure: true while producers' appends must stay out of the journal, which delays their acknowledgements. They wait only for a
-   * running writeback, and never on a full disk, where the deletion that frees space may be queued behind them.
+   * Backpressure: true while producers' appends must wait before entering the journal. Appends wait only while a writeback is
+   * running. They never wait on a full disk, because a deletion that frees space may be queued behind them.
    */
   holdsBackAppends(): boolean {
     const isOverLimit = this.#isOverLimit()
@@ -104,7 +108,8 @@ export class WritebackScheduler {
         this.#queued.delete(log)
         this.#write(log).catch(this.#deps.onError)
       } else if (log.files.written !== undefined) {
-        // The log's extent records are waiting for journal space, so the recycling that frees that space must not wait for this log.
+        // Stop waiting for this log. Its writeback can't finish until there is journal space, and the waiter is the one that frees
+        // journal space.
         this.#notify(log)
       }
     }
@@ -178,7 +183,8 @@ export class WritebackScheduler {
     const { space, files, logs } = this.#deps
     let bytes = space.dirtyBytes - this.#runningBytes
     if (bytes <= space.dirtyBytesMax * START_SHARE) return
-    // Skip logs that are being written back. They would displace other candidates, and then be written again for only a few bytes.
+    // Skip logs that are already being written back. They would take the place of other candidates, and then be written again for
+    // only a few new bytes.
     for (const log of this.#ranked([...logs()].filter((each) => files.canWriteBack(each)))) {
       if (bytes <= this.#targetBytes) return
       bytes -= memoryOf(log)
@@ -186,7 +192,10 @@ export class WritebackScheduler {
     }
   }
 
-  /** Sorts logs by tail size times age. By size alone, the short tails of quiet logs would pin memory and old journal files forever. */
+  /**
+   * Sorts logs by tail size times age, largest first. Age counts because otherwise the short tails of quiet logs would hold memory
+   * and old journal files forever.
+   */
   #ranked(logs: readonly Log[]): Log[] {
     const { slots } = this.#deps
     return logs
@@ -207,7 +216,8 @@ export class WritebackScheduler {
     const { clock, options, logs } = this.#deps
     const nowMs = clock.monotonicMs()
     const dirty = [...logs()].filter((log) => log.state.tailBytes > 0)
-    // Add as the timer does. Subtracting could round the other way and cost a whole extra interval.
+    // Add the interval to the commit time, as the timer does. Subtracting it from the current time could round differently and delay
+    // the writeback by a whole interval.
     const idle = dirty.filter((log) => log.durableState.lastCommitMs + options.idleWritebackMs <= nowMs)
     const chosen = this.#ranked(idle).slice(0, IDLE_WRITEBACKS_MAX)
     for (const log of chosen) this.#queued.add(log)

@@ -30,7 +30,7 @@ export async function formatEmpty(disk: Disk, directory: string): Promise<void> 
   await disk.makeDirectory(`${directory}/logs`)
   const cursor = { generation: { number: 0, salt: 0 }, nextLsn: 1, previousCrc: 0, sequence: 0, position: 0 }
   const empty = encodeCheckpoint({ cursor, state: new NodeState() })
-  // Its directory sync makes the two folders durable as well.
+  // Writing the checkpoint fsyncs the directory, which also makes the two new folders durable.
   await writeCheckpoint(disk, directory, empty, async () => {})
 }
 
@@ -45,8 +45,8 @@ async function format(env: StoreEnv, directory: string, level: number): Promise<
 }
 
 /**
- * Throws if the directory has a checkpoint or log folder that formatting can't have left, which means that the identity file was
- * lost. Formatting would be unsafe, because recovery deletes every log that the new, empty journal does not know.
+ * Throws if the directory holds data although its identity file is missing. Formatting it would destroy that data, because recovery
+ * deletes every log that the new, empty journal does not list.
  */
 async function throwIfDataExists(disk: Disk, directory: string): Promise<void> {
   let generation: number | undefined

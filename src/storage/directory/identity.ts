@@ -10,7 +10,10 @@ import { StoreError } from '../store.ts'
 
 export const IDENTITY_FILE = 'chronik.json'
 const FORMAT = 'chronik-data'
-/** The format version of the whole data directory. This version stores the feature level; earlier ones imply the first level. */
+/**
+ * The format version of the whole data directory. This version stores the feature level in the identity file; earlier versions imply
+ * the first level.
+ */
 export const STORAGE_VERSION = 3
 const VERSION_OF_FIRST_LEVEL = 2
 
@@ -41,7 +44,10 @@ export async function readIdentity(
   return found
 }
 
-/** At the first feature level, writes the format that builds without feature levels can read. They reject all later levels. */
+/**
+ * Writes the identity file. At the first feature level it uses the old format, so that builds that predate feature levels can still
+ * open the directory. At later levels those builds reject it.
+ */
 export async function writeIdentity(
   disk: Disk,
   directory: string,

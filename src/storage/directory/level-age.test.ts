@@ -1,4 +1,5 @@
-// Tests how long a directory's builds have supported the latest feature level. The count survives restarts, but an older build resets it.
+// Tests the count of how long a node has supported the latest feature level. The count survives restarts, but running an older build
+// resets it.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

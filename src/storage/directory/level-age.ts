@@ -1,8 +1,8 @@
-// Tracks how long the builds that ran on a data directory have supported the latest feature level (`base/format-level.ts`), across
-// restarts. The cluster upgrades to that level once all nodes have supported it for a while. Uptime is summed, because the wall clock
-// may jump.
+// Tracks how long this node has supported the latest feature level (`base/format-level.ts`), across restarts. The cluster upgrades to
+// that level once all nodes have supported it for a while. Uptime is summed, because the wall clock may jump.
 //
-// The journal reveals whether an older build ran in between, because every startup of any build begins a new generation.
+// The count resets if another build ran in between. That is detectable because every startup of any build begins a new journal
+// generation.
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -11,11 +11,11 @@ import { isDiskError, readFileIfExists, writeFileAtomically } from '../files.ts'
 import { type JournalGeneration, sameGeneration } from '../journal/journal-frame.ts'
 
 export const LEVEL_AGE_FILE = 'level-age.json'
-/** The file lives in the journal's folder, so it is set aside along with a damaged journal. Builds that don't know it ignore it. */
+/** The file is kept in the journal's folder, so that it is moved aside together with a damaged journal. Older builds ignore the file. */
 const folderIn = (directory: string): string => `${directory}/journal`
 const FORMAT = 'chronik-level-age'
 const VERSION = 1
-/** A kill loses at most this fraction of the count, plus `LOST_MS_MAX`. */
+/** If the process is killed, at most this fraction of the counted time is lost, plus `LOST_MS_MAX`. */
 const LOST_SHARE_MAX = 0.1
 const LOST_MS_MAX = 1_000
 

@@ -1,5 +1,5 @@
-// This node's record of the data directories that replaced lost ones (law R6). If an abandoned disk reappears, whatever comes from it
-// is ignored. A replacement is durable before it is reported.
+// Records which data directories have replaced lost ones (law R6), so that a lost disk is ignored if it reappears. A replacement is
+// persisted before it is reported.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { directoryGeneration, originalDirectoryId } from '../../base/directory-id.ts'
@@ -44,7 +44,7 @@ export class ReplacedDirectories {
   /** Records replacements, ignoring those that are not newer than the known ones. Durable when it resolves. */
   accept(directoryIds: readonly string[]): Promise<void> {
     const written = this.#writing.then(() => this.#write(directoryIds))
-    // Only this caller gets the error. The next write starts afresh.
+    // Only this caller receives the error; later writes still run.
     this.#writing = written.catch(() => undefined)
     return written
   }

@@ -97,7 +97,6 @@ for (const how of ['kill', 'cut'] as const) {
           if (!crashed) assert.equal(count, 3)
           assert.deepEqual(bytes, Buffer.concat(fresh.slice(0, count)), `step ${step}`)
         }
-        // New appends go into files with the same names.
         again.startEpoch(asLeaderEpoch(9))
         const more = Buffer.concat([bytes, append(again, LARGE)])
         await world.simulation.run({ untilMs: world.simulation.nowMs + 200 })
@@ -228,7 +227,7 @@ test('a follower accepts any log start offset up to its end, in memory, journal 
       await world.do(store.flush())
       assert.deepEqual(log.durable, position(1, 6))
       if (start === 6) assert.equal(log.bytes, 0)
-      // Deleted data must not stay in memory waiting for a writeback that never comes.
+      // Data below the log start offset must be freed from memory at once, because it will never be written back.
       if (start === 6) assert.ok(store.stats().tailCacheBytes <= 1)
       sent.push(append(log, 50))
       await world.do(store.flush())
@@ -312,7 +311,6 @@ test('all flushes requested in one event loop turn share one frame', async () =>
   assert.equal(store.flush(), store.flush())
   await world.do(Promise.all(flushed))
   assert.equal(store.stats().syncs, syncs + 1)
-  // A flush in the next turn starts a new round.
   logs[0]!.saveHardState({ term: 2, votedFor: undefined, suspect: false })
   await world.do(store.flush())
   assert.equal(logs[0]!.durableHardState.term, 2)

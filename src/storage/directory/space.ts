@@ -16,8 +16,9 @@ import type { TailCache } from '../cache/tail-cache.ts'
 export type AppendOrigin = 'new' | 'replicated'
 
 /**
- * The fraction of the reserve that each kind of write must leave free. Followers may use more than leaders, because a leader commits
- * nothing, not even its epoch start, until they hold what it has accepted, and retention needs that commit.
+ * The fraction of the disk reserve that each kind of write must leave free. Followers may use more of the reserve than leaders,
+ * because they must be able to store whatever their leader accepted. Otherwise the leader could commit nothing, not even its epoch
+ * start, and retention could not free space.
  */
 const FLOORS: Readonly<Record<LogPriority, Readonly<Record<AppendOrigin, number>>>> = {
   records: { new: 1, replicated: 1 / 2 },
@@ -25,9 +26,9 @@ const FLOORS: Readonly<Record<LogPriority, Readonly<Record<AppendOrigin, number>
   metadata: { new: 0, replicated: 0 },
 }
 /**
- * For the first `probes` checks after filling up, a follower leaves `floor` of the reserve free. By then its leader has been
- * notified, and has stopped if it needs this follower for a majority. The rest of the follower's share is for what the leader
- * accepted until then.
+ * For the first `probes` free space checks after the disk fills up, a follower must leave the fraction `floor` of the reserve free.
+ * That gives its leader time to learn of the full disk, and to stop accepting writes if it needs this follower for a majority.
+ * Afterwards the follower uses the rest of its share to store what the leader had already accepted.
  */
 const JUST_FULL = { floor: 7 / 8, probes: 2 } as const
 const REWRITE_FLOORS = { compaction: 3 / 8, repair: 1 / 8 } as const
@@ -41,7 +42,10 @@ const RESUME_MARGIN = 1 / 32
 const JOURNAL_FILES_MIN = 3
 const MANY_LOGS = { from: 2048, factorMax: 4 } as const
 
-/** Lets transaction markers use the reserve. Uploads and compaction stop at the last stable offset, so a full disk would stay full. */
+/**
+ * Returns the append's priority, raised for transaction markers so that they may use the disk reserve. Otherwise open transactions
+ * could not end on a full disk, and would block the uploads and compaction that free space.
+ */
 export function priorityOfAppend(ofLog: LogPriority, batches: Uint8Array): LogPriority {
   return ofLog === 'records' && areControlBatches(batches) ? 'offsets' : ofLog
 }
@@ -118,8 +122,8 @@ export class DiskSpaceManager {
   }
 
   /**
-   * The limit on dirty bytes. Like the limit on queued bytes, it shrinks with the free space, because other nodes on the same file
-   * system can't see what this one has yet to write.
+   * The memory limit for batches that are not in a segment yet. It shrinks with the free disk space, because other nodes on the same
+   * file system can't account for these pending writes.
    */
   get dirtyBytesMax(): number {
     return Math.min(this.#deps.options.dirtyBytesMax, this.#unwrittenBytesMax)
@@ -209,7 +213,8 @@ export class DiskSpaceManager {
   }
 
   get #availableBytes(): number {
-    // Cap the space held for missing journal files, or a very small file system would have none for records. The next file must always fit.
+    // Set aside space for the journal files that are yet to be created. The amount is capped so that a very small file system still
+    // has space for records, but always covers one file.
     const countedBytesMax = Math.max(this.#reserveBytes / 2, this.#deps.options.journalFileBytes)
     const journalBytes = Math.min(this.#journalOwedBytes, countedBytesMax)
     return this.freeBytes - this.#deps.cache.heldBytes - journalBytes
@@ -232,7 +237,8 @@ export class DiskSpaceManager {
     if (wanted > queuedBytesMax && this.#queuedBytes > 0 && bytes > 0 && priority !== 'metadata') {
       return `${this.#queuedBytes} bytes are already waiting to be written`
     }
-    // Unlike the limit above, this one includes each append's overhead, and applies whatever made the tails exceed their own limit.
+    // Also limit the total memory of batches that are not in a segment yet. This counts per-append overhead too, which the limit on
+    // queued bytes does not.
     const { heldBytes } = this.#deps.cache
     if (heldBytes > this.backpressureBytes + options.queuedBytesMax && bytes > 0 && priority !== 'metadata') {
       return `${heldBytes} bytes in memory are already waiting to be written to segments`

@@ -24,7 +24,7 @@ test('concurrent readers of one index do not inflate its size and evict all othe
   }
   const large = await segment(0, 6000)
   const small = [await segment(10_000, 10), await segment(20_000, 10)]
-  // As after a power cut: there are no index files, and many read the same segment.
+  // Many concurrent readers request an index whose files don't exist, as after a power cut.
   await world.do(Promise.all(Array.from({ length: 100 }, () => indexes.ensure(large, 'times'))))
   for (const one of small) await world.do(indexes.ensure(one, 'times'))
   const calls = world.disk.calls.length

@@ -1,7 +1,7 @@
-// Index files on disk, whether or not their index is in memory.
+// Reads and writes the index files of segments.
 //
-// Invariant: after any crash, a segment's offset index has no entry for bytes that were cut from its file. Recovery keeps that index, and
-// such an entry could point into a later record whose value looks like the expected batch.
+// Invariant: after any crash, a segment's offset index has no entry for bytes that were truncated from the segment. Recovery keeps
+// the offset index, and a stale entry could point into a later record whose value looks like the expected batch.
 
 import type { Offset } from '../../base/brand.ts'
 import { type Disk, DiskError, type DiskFile } from '../../env/disk.ts'
@@ -91,7 +91,10 @@ export class IndexFiles {
     }
   }
 
-  /** Runs the write and returns false on a disk error, which only costs a later scan. */
+  /**
+   * Runs the write and returns false on a disk error. Such an error is harmless, because an index can be rebuilt by scanning its
+   * segment.
+   */
   async #attempt(directory: string, base: Offset, write: () => Promise<void>): Promise<boolean> {
     try {
       await this.#queue(directory, base, write)
@@ -139,7 +142,10 @@ export class IndexFiles {
   }
 }
 
-/** Must complete before the segment is truncated to `bytes`, because it is the overlong segment that makes recovery repeat this step. */
+/**
+ * Removes the offset index entries at or beyond position `bytes`. Call it before truncating the segment: after a crash, recovery
+ * trims the index only if the segment file is still too long.
+ */
 export async function trimOffsetIndex(disk: Disk, directory: string, base: Offset, bytes: number): Promise<void> {
   const path = segmentFile(directory, base, 'index')
   try {
@@ -148,7 +154,7 @@ export async function trimOffsetIndex(disk: Disk, directory: string, base: Offse
     if (!(error instanceof DiskError)) throw error
     await unlinkIfExists(disk, path)
   }
-  // An earlier file of this name may have been deleted without an fsync.
+  // Fsync the directory even if the file is missing, because an earlier deletion of the file may not be durable yet.
   await disk.syncDirectory(directory)
 }
 

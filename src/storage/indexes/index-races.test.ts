@@ -37,7 +37,7 @@ test('a scan that ends during a truncation saves no entry for the truncated batc
   const log = existingLog(await world.openAtLevel({ indexSaveBytes: 10 * BATCH_BYTES + 1 }))
   const { disk } = world
   disk.holds = isSegmentRead
-  // The write starts a catch-up, which saves the index when it ends.
+  // This write starts a background scan that completes the index and then saves it.
   await fill(world, log, 1)
   assert.equal(disk.held, 1)
   disk.holds = ({ operation }) => operation === 'syncDirectory'

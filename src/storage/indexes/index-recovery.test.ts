@@ -49,7 +49,7 @@ test('the first read after a crash scans only the end of the segment, also after
     const log = existingLog(await world.open())
     const offset = batches.length - 100
     assert.deepEqual(await batchAt(world, log, offset), batches[offset])
-    // Each run of batches would take 35 reads.
+    // A full scan would take 35 reads for each run of batches.
     assert.ok(segmentReads(world) < 12, `${segmentReads(world)} reads`)
     batches.push(...(await appendMany(world, log)))
     world.host.kill()
@@ -58,7 +58,7 @@ test('the first read after a crash scans only the end of the segment, also after
 
 test('an offset index that an older version may have left stale is deleted, durably', async () => {
   const { world, batches } = await crashed(Level.TIERS)
-  // Older versions truncated the segment first. A surviving entry points into a later record's value, which may look like a batch.
+  // Plant a stale index entry, which older versions could leave because they truncated the segment before its index.
   const file = await world.do(world.env.disk.open(INDEX, 'write'))
   await world.do(file.sync())
   await world.do(world.env.disk.syncDirectory('/data/logs/a.1'))

@@ -22,7 +22,7 @@ async function segmentOf(covered: number, intervalBytes = 1) {
   await world.do(disk.makeDirectory('/a'))
   const file = await world.do(disk.open('/a/00000000000000000000.log', 'create'))
   await world.do(file.write(parts, 0))
-  // Keeps no file open, so that every use of one can be seen.
+  // A file cache of size 0 reopens the file for every access, so the test can observe each one.
   const indexes = new IndexStore(disk, new FileCache(disk, 0), log, STORE_DEFAULTS)
   const segment = { directory: '/a', base: asOffset(0), intervalBytes }
   const size = parts[0]!.length

@@ -1,8 +1,8 @@
-// The segment indexes in memory. They are caches: written when convenient, fsynced only when sealed or cut, and completed by a scan of
-// the segment where they are missing or short.
+// The segment indexes in memory. Indexes are only caches: they are saved lazily, fsynced only when their segment is sealed or
+// truncated, and completed by scanning the segment if entries are missing.
 //
-// Invariant: a cached index describes one version of its segment file. Whatever cuts or replaces the file first drops the index from the
-// cache. A scan that is still running then completes an index that is never saved, and that no later reader gets.
+// Invariant: a cached index describes one version of its segment file, because it is dropped from the cache before the file is
+// truncated or replaced. A scan that is still running then fills the dropped index, which is never saved or given to a later reader.
 
 import type { Offset } from '../../base/brand.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -36,7 +36,7 @@ interface CachedIndex {
   /** True if the index was evicted while its segment was active. It then keeps only unsaved entries, and serves no reads. */
   readonly isWriteOnly: boolean
   index: SegmentIndex
-  /** The number of entries that it counts against `indexEntriesMax`. */
+  /** The number of this index's entries that are counted against `indexEntriesMax`. */
   counted: number
   /** The end position of the last write to the segment. Undefined before the first write and after the seal. */
   writtenTo?: number | undefined
@@ -54,7 +54,10 @@ export class IndexStore {
   /** By path, least recently read first. */
   readonly #cache = new Map<string, CachedIndex>()
   #entries = 0
-  /** The paths of the active segments whose next write starts a catch-up. One runs at a time, so that they do not evict each other. */
+  /**
+   * Paths of active segments whose index lags, so that their next write starts a catch-up scan. Only one scan runs at a time, or the
+   * indexes would evict each other.
+   */
   readonly #lagging = new Set<string>()
   #catchingUp: CachedIndex | undefined
   #isStopping = false
@@ -86,7 +89,7 @@ export class IndexStore {
     return false
   }
 
-  /** Scans an active segment until its index has caught up with the writes, which then keep it current. */
+  /** Scans an active segment until its index covers everything written so far. From then on, each write updates the index. */
   async catchUp(segment: IndexedSegment): Promise<void> {
     const cached = this.#readable(segment)
     this.#catchingUp = cached
@@ -139,7 +142,8 @@ export class IndexStore {
       return await this.#complete(cached, segment)
     } catch (error) {
       if (this.#isCurrent(cached) || !(error instanceof StoreError)) throw error
-      // The failed scan may have been another reader's, up to an end that was truncated. This reader will detect real corruption itself.
+      // The segment was truncated or replaced during the scan, so the error may not mean corruption. Return an empty index; the
+      // caller's own read will detect any real corruption.
       return emptyIndex(segment)
     }
   }
@@ -164,7 +168,10 @@ export class IndexStore {
     return this.remove(directory, base)
   }
 
-  /** Returns a readable cache entry. It is cached before its files are loaded, so that a truncation also drops a loading index. */
+  /**
+   * Returns a cache entry that can serve reads, loading it if needed. The entry is cached before its files are read, so that a
+   * concurrent truncation can drop it.
+   */
   #readable(segment: IndexedSegment): CachedIndex {
     const known = this.#cache.get(pathOf(segment))
     if (known !== undefined && !known.isWriteOnly) {
@@ -196,7 +203,8 @@ export class IndexStore {
     } catch (error) {
       if (!(error instanceof StoreError) || from === 0 || !this.#isCurrent(cached)) throw error
     }
-    // An index entry did not match the batch at its position. Only a scan from the start can tell whether the segment is corrupt.
+    // The scan from an index entry failed, so either the index or the segment is corrupt. Discard the index and scan from the start
+    // to find out which.
     if (cached.index === index) {
       const { directory, base } = segment
       this.#log.warn(MISMATCH, { directory, base })
@@ -206,7 +214,7 @@ export class IndexStore {
     return this.#complete(cached, segment)
   }
 
-  /** Reads go on using the old index until the new one is complete. */
+  /** Rebuilds the index by scanning the whole segment. Reads keep using the old index until the new one is complete. */
   async #rebuild(cached: CachedIndex, segment: IndexedSegment): Promise<void> {
     const index = emptyIndex(segment)
     await this.#scan(segment, index).finally(() => (cached.rebuilding = undefined))
@@ -254,7 +262,7 @@ export class IndexStore {
     }
   }
 
-  /** Evicts an index. An active segment keeps a write-only one, or everything written from now on would later have to be scanned. */
+  /** Evicts an index. For an active segment a write-only index remains, so that later writes are still indexed and need no scan. */
   #evict({ path, directory, index, writtenTo }: CachedIndex): void {
     this.#drop(path)
     if (index.coveredTo !== writtenTo) return

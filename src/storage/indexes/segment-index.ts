@@ -36,7 +36,7 @@ export class SegmentIndex {
   #maxTimestampMs = -1
   #maxTimestampRelative = 0
   #hasTimes = true
-  /** The last loaded entry, which was dropped so that a scan resumes at its batch. */
+  /** The position of the last loaded entry. `load` removes that entry, and the next scan resumes at its batch. */
   #dropped: ScanStart | undefined
   /** The file position up to which batches are indexed. */
   coveredTo = 0
@@ -120,7 +120,7 @@ export class SegmentIndex {
 
   #takeUnsaved(source: SegmentIndex): void {
     const offsets = source.#firstPendingOffset
-    // The last time entry stays, because the next one must exceed it.
+    // Keep the last saved time entry, because the next entry's timestamp is compared with it.
     const times = Math.max(0, source.#firstPendingTime - 1)
     this.#relative = source.#relative.slice(offsets)
     this.#positions = source.#positions.slice(offsets)
@@ -176,10 +176,10 @@ export class SegmentIndex {
   }
 
   /**
-   * Loads the index files, up to the first entry that is implausible for a segment of `segmentBytes`. Offset entries beyond the last
-   * time entry are dropped too, because either unsynced file may have lost its end. So is the last entry, from which a scan resumes.
-   * If there are no time entries at all, the offset entries are kept, so that the first read after a crash does not scan the whole
-   * segment.
+   * Loads the index files, up to the first entry that is implausible for a segment of `segmentBytes`. The files are not fsynced and
+   * may have lost their ends, so offset entries beyond the last time entry are dropped. The last remaining entry is dropped too, and
+   * a scan resumes at its batch. If there are no time entries at all, the offset entries are kept, so that the first read after a
+   * crash does not scan the whole segment.
    */
   load(offsets: Uint8Array, times: Uint8Array, segmentBytes: number): void {
     let relative = -1

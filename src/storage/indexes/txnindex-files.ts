@@ -1,6 +1,6 @@
-// The files of a log's aborted-transaction index: `<offset>.txnindex`, and `txnindex.checkpoint`, which lists them. Their contents
-// are opaque here. They describe this replica's bytes, so the checkpoint is durably deleted before an install or repair brings in
-// another's.
+// Stores a log's aborted-transaction index: the `<offset>.txnindex` files, and `txnindex.checkpoint`, which lists them. Their
+// contents are opaque here. The index describes this replica's data, so the checkpoint is durably deleted before a snapshot install
+// or a repair replaces that data with another replica's.
 
 import type { Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'

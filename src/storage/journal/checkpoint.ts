@@ -19,16 +19,22 @@ import { storedPiece, type Piece } from '../cache/piece.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'
-/** Version 2 adds descriptors, `suspect`, the highest removed tombstone and segment revisions. */
+/** Version 2 adds log descriptors, the `suspect` flag (possible data loss), the highest removed tombstone, and segment revisions. */
 const PLAIN_VERSION = 2
-/** Version 3 (feature level 6) adds the released offset. It is written only if a log's local start can't be derived otherwise. */
+/**
+ * Version 3 (feature level 6) adds `released`, the offset below which data is only in tiered storage. It is written only if a log's
+ * local start offset can't be derived otherwise.
+ */
 const RELEASED_VERSION = 3
-/** Version 4 (feature level 12) adds voters of epoch starts, floors and tombstones. It is written only if one of them is present. */
+/**
+ * Version 4 (feature level 12) adds the voters of epoch starts, the hard state's `floor`, and tombstones of removed replicas. It is
+ * written only if one of them is present.
+ */
 const VERSION = 4
 const MAGIC = 0x43484350
 const HEAD_BYTES = 16
 const LOG_BYTES_ESTIMATE = 512
-/** The encoded size of a piece. A segment takes slightly less. */
+/** The encoded size of one tail append. A segment's entry is slightly smaller. */
 const PIECE_BYTES = 52
 
 /** Where the journal continues after the checkpoint. */
@@ -89,7 +95,10 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   return bytes
 }
 
-/** Presizes the buffer, because a checkpoint can be megabytes, and growing to that size would create as much garbage again. */
+/**
+ * Estimates the encoded size so that the buffer is allocated once. A checkpoint can be megabytes, and growing the buffer would create
+ * a lot of garbage.
+ */
 function estimatedBytes({ logs }: NodeState): number {
   let bytes = LOG_BYTES_ESTIMATE
   for (const { tail, segments } of logs.values())
@@ -215,7 +224,10 @@ export async function readCheckpoint(disk: Disk, directory: string): Promise<Che
   return bytes === undefined ? undefined : decodeCheckpoint(bytes)
 }
 
-/** Durable when it resolves. `beforeRename` is awaited once the new file is written, to make durable whatever the state relies on. */
+/**
+ * Writes the checkpoint atomically and durably. `beforeRename` runs just before the new file replaces the old one, so that the caller
+ * can first make the checkpointed state durable.
+ */
 export async function writeCheckpoint(
   disk: Disk,
   directory: string,

@@ -13,7 +13,7 @@ export interface LogCommit {
   readonly log: Log
   /** The truncations and installs, in order. */
   cuts: DurableMark[] | undefined
-  /** The last change, if it follows all of `cuts`. */
+  /** The log's last change in this commit; undefined if that is a truncation or an install. */
   last: DurableMark | undefined
   hardState: StoredHardState | undefined
   /** True if segment files must be deleted, truncated or replaced after the commit. */
@@ -51,7 +51,7 @@ export class CommitGroup {
     state.append(piece)
   }
 
-  /** Journals a piece again. Only its location in the journal changes, not the log's state. */
+  /** Writes an append to the journal again, so that the older journal file can be recycled. The log's state does not change. */
   addCopy(log: Log, piece: Piece, data: Uint8Array, crc: number): void {
     this.frame.addPiece('copy', log.incarnation, piece, data, crc)
     this.touch(log)

@@ -27,7 +27,7 @@ import { crcOfBatches } from '../segments/segment-writer.ts'
 export interface CommitHooks {
   /** Writes the log's journaled tail and these appends directly to segments. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void
-  /** Finds `keptBytes` for the truncation in the segment file, then wakes the log. */
+  /** Reads the segment file to find the truncation's byte position (`keptBytes`), then reschedules the log. */
   resolveCut(log: Log, op: TruncateOp): void
   /** Called when bytes leave the queue of accepted appends. */
   unqueued(bytes: number): void
@@ -151,7 +151,7 @@ export class Committer {
     }
   }
 
-  /** Takes the appends at the front of the queue. Returns false if the operations after them must wait. */
+  /** Moves the appends at the front of the queue into the commit group. Returns false if the operations after them must wait. */
   #takeAppends(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
     const { queue } = log
     if (this.#goesDirect(log)) {
@@ -191,7 +191,8 @@ export class Committer {
         break
       case 'truncate':
         this.#takeTruncate(group, log, op)
-        // Release chunks now, because what remains of them may already be in the segment, and no writeback may follow.
+        // Release cached chunks now. After the truncation their remaining data may already be in a segment, in which case no
+        // writeback would release them.
         log.tail.markCleanWithoutReuse(log.cleanBelow)
         break
       case 'install':
@@ -201,7 +202,7 @@ export class Committer {
       case 'release':
         this.#noteRemoved(log, op.offset)
         group.add(log, { type: op.kind, incarnation, offset: op.offset })
-        // This may also have removed data that was only in the journal.
+        // Release the cached chunks of any removed data that had not reached a segment yet.
         log.tail.markCleanWithoutReuse(log.cleanBelow)
         this.#scheduleFileChanges(group, log)
         break
@@ -252,7 +253,10 @@ export class Committer {
     group.add(log, { type: 'install', incarnation, logStart, ...above, epochs, tombstonesRemovedBelow })
   }
 
-  /** A replacement is rejected in a frame with a truncation, because the truncation's byte position refers to the old file. */
+  /**
+   * Journals a segment replacement. It is rejected if the frame also truncates this log, because the truncation's byte position
+   * refers to the old file.
+   */
   #takeReplace(group: CommitGroup, log: Log, op: ReplaceOp, compound: boolean): void {
     const first = op.replaced[0]
     const last = op.replaced.at(-1)
@@ -304,8 +308,8 @@ export class Committer {
   }
 
   /**
-   * Copies pieces forward so that an old journal file can be recycled. They count as control records, or a full journal could not be
-   * emptied.
+   * Journals the log's old appends again so that their journal file can be recycled. They may use the journal's reserve, because
+   * otherwise a full journal could never be emptied.
    */
   #takeCopies(group: CommitGroup, log: Log): boolean {
     const { copyUpTo } = log.queue
@@ -337,7 +341,10 @@ export class Committer {
     return log.queue.startsWithAppends(this.#directBytesMin)
   }
 
-  /** Whether every queued truncation knows its byte position. All must, because they share one frame with the operations between them. */
+  /**
+   * Whether the byte position of every queued truncation is known; if not, starts looking one up. All are needed at once, because the
+   * truncations go into one frame.
+   */
   #areTruncationsResolved(log: Log): boolean {
     let cutTo: number = log.state.fileEnd
     for (const op of log.queue) {
@@ -361,7 +368,7 @@ export class Committer {
   }
 
   #postpone(group: CommitGroup, log: Log, frameBytes: number): void {
-    // Write a non-empty frame first, because what does not fit after it may fit in the next file.
+    // If the frame already has records, write it and retry this log in the next frame, which may go into a new journal file.
     if (group.frame.records > 0) return this.wake(log)
     this.#stalled.add(log)
     this.#hooks.journalFull(frameBytes)

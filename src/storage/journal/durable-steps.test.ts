@@ -367,7 +367,7 @@ test('a partial file left by a crash does not leak into its replacement', async 
 
 test('a journal file is safe to use even if a killed process never fsynced its directory entry', async () => {
   const world = new StoreTestMachine()
-  // The first call belongs to the startup itself, and must succeed for files to be created.
+  // Let the first call succeed, because the store's startup needs it.
   let times = 0
   world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/journal' && times++ > 0
   void world.opening()

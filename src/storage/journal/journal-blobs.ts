@@ -1,5 +1,5 @@
-// Loads the tails of all logs from the journal's files during recovery. There may be very many small pieces, so neighbours in a file
-// share one read, and neighbours in a log share one buffer, which the tail cache then adopts.
+// Loads the tails of all logs from the journal files during recovery. There may be very many small appends, so those that are close
+// in a file are read together. Consecutive appends of a log share one buffer, which the tail cache then takes over.
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { DiskFile } from '../../env/disk.ts'
@@ -17,7 +17,7 @@ interface JournalFile {
 
 type Tail = Pick<LogState, 'id' | 'tail'>
 
-/** Loads the bytes of every piece. Throws FormatError if any are missing or fail their CRC. */
+/** Loads the bytes of every tail append. Throws FormatError if any are missing or fail their CRC. */
 export async function loadTails(logs: readonly Tail[], files: readonly JournalFile[]): Promise<void> {
   const wanted = new Map<number, { readonly file: JournalFile['file']; readonly reads: Piece[][] }>()
   for (const { file, head } of files) if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
@@ -54,7 +54,7 @@ function allocate(tail: readonly Piece[]): void {
   }
 }
 
-/** Returns the first damaged piece, if there is one. */
+/** Loads the appends stored in one journal file. Returns the first damaged one, if any. */
 async function loadFile(file: JournalFile['file'], reads: readonly (readonly Piece[])[]): Promise<Piece | undefined> {
   let buffer = new Uint8Array(0)
   for (const pieces of reads) {

@@ -235,7 +235,7 @@ test('epochs and offsets round-trip through a frame', async () => {
 test('frames and corruption are detected wherever a read window ends', async () => {
   const whole = journal([DATA, DATA])
   const [damaged] = journal([[100, 100, 100]])
-  // The second frame has a plausible head, but only the third proves the damage.
+  // The second frame's header looks valid, so the corruption is detected only because an intact third frame follows.
   for (const at of [0, frame(1, 0, new Uint8Array(100)).bytes.length]) {
     damaged![SLOT_HEADER_BYTES + at + JOURNAL_FRAME_HEADER_BYTES + 5]! ^= 1
   }

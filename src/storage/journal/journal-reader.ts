@@ -110,8 +110,8 @@ export async function replayJournal(
   }
   for (const slot of slots) {
     if (slot.head !== undefined) continue
-    // The header and the first frame share a sector, so a torn write leaves both or neither. An intact frame after a bad header
-    // therefore means that the header was damaged after its fsync.
+    // An intact frame after a bad file header means corruption. It can't be a torn write, because the header and the first frame
+    // share a sector.
     await checkNothingAfter(window, slot, SLOT_HEADER_BYTES, { cursor, nextLsn: nextLsn - 1 })
   }
   return { nextLsn, last }

@@ -80,7 +80,7 @@ const record: fc.Arbitrary<JournalRecord> = fc.oneof(
   fc.record({ type: fc.constantFrom('log-start' as const, 'release' as const), incarnation: int, offset }),
 )
 
-/** Fast-check makes records without a prototype. */
+/** Converts a generated record to a plain object, because fast-check creates objects without a prototype. */
 function plain(each: JournalRecord): JournalRecord {
   if (each.type === 'hard-state') return { ...each, hardState: { ...each.hardState } }
   if (each.type === 'create') return { ...each, config: { ...each.config } }

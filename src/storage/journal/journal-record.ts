@@ -99,7 +99,10 @@ export interface TruncateRecord {
   readonly incarnation: number
   readonly epoch: LeaderEpoch
   readonly offset: Offset
-  /** If the offset falls inside a segment file or a journaled piece, the number of its bytes that remain. Otherwise 0. */
+  /**
+   * If the offset falls inside a segment file or a journaled append, the number of bytes of that file or append that remain.
+   * Otherwise 0.
+   */
   readonly keptBytes: number
 }
 
@@ -166,7 +169,10 @@ const TYPES: { readonly [K in JournalRecord['type']]: number } = {
 }
 /** The type of an install whose local start is above its log start (feature level 6). Other installs keep the original type. */
 const INSTALL_ABOVE = 15
-/** Types since feature level 12, used only for records that have a floor or voters. `INSTALL_WITH_VOTERS` always includes `begin`. */
+/**
+ * Record types since feature level 12, used only if the hard state has a `floor` or an epoch start has voters. `INSTALL_WITH_VOTERS`
+ * always includes `begin`.
+ */
 const HARD_STATE_WITH_FLOOR = 16
 const EPOCH_START_WITH_VOTERS = 17
 const INSTALL_WITH_VOTERS = 18

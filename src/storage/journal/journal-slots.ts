@@ -1,8 +1,8 @@
-// The journal's files ("slots"), which are zero-filled once and then recycled. A slot is live while the last durable checkpoint or a
-// piece of a tail needs it, and spare otherwise.
+// The journal's files ("slots"), which are zero-filled once and then recycled. A slot is live while the last durable checkpoint needs
+// it or it holds appends that are not in a segment yet. Otherwise it is spare.
 //
-// One whole spare slot is a reserve that data must leave untouched. Votes, truncations, drops, log start changes and extents may use
-// it, so that a full disk never blocks them.
+// One spare slot is a reserve that appends may not use. Votes, truncations, drops, log start changes and extents may use it, so that
+// a full disk never blocks them.
 
 import { assert } from '../../base/assert.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
@@ -49,7 +49,7 @@ export class JournalSlots {
     this.smallestBytes = Math.min(sizes.fileBytes, sizes.firstFileBytes)
   }
 
-  /** A shorter file can't serve as a slot. */
+  /** The minimum size of a usable journal file. */
   readonly smallestBytes: number
 
   static isSlotName(name: string): boolean {

@@ -123,7 +123,7 @@ test('a checkpoint replaces the previous one only once the frames that it covers
 
 test('a file started during a checkpoint write is not recycled by that checkpoint', async () => {
   const world = new StoreTestMachine()
-  // Two files: one is written, the other is the reserve, which votes may use.
+  // The journal has two files: the active one, and the reserve, which votes may use.
   const options = { ...QUIET, journalBytesMax: 16 * 1024 }
   const store = await world.open(options)
   const isRename = ({ operation }: { operation: string }): boolean => operation === 'rename'
@@ -199,7 +199,6 @@ test('a copy that does not fit in the rest of the reserve gets another file', as
 })
 
 test('the journal keeps going when its only file is full and the size limit allows no other', async () => {
-  // Each size leaves a different set of files. In some, a large file is active and a full disk has cost a spare.
   for (const large of [4500, 6000]) {
     for (const before of [0, 1, 2, 3, 4, 5]) {
       for (const files of [2, 3, 4]) await goesOn(large, before, files)

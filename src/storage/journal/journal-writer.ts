@@ -59,7 +59,7 @@ export class Frame {
     this.records++
   }
 
-  /** Adds a piece with its `data` and `crc`. The piece gets its journal location when the frame is written. */
+  /** Adds an append with its `data` and `crc`. Its journal location is set when the frame is written. */
   addPiece(type: BlobRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
     const { base, end, maxTimestampMs, bytes } = piece
     encodeBlobRecord(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
@@ -132,7 +132,7 @@ export class JournalWriter {
     await new Promise<void>((resolve) => this.#waiting.push({ lsn, resolve }))
   }
 
-  /** Writes the frame, and resolves when it is durable. Its pieces get their journal locations synchronously. */
+  /** Writes the frame, and resolves when it is durable. The journal locations of its appends are set synchronously. */
   commit(frame: Frame): Promise<void> {
     assert(!this.#busy, 'one group at a time')
     this.#busy = true

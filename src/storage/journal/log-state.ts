@@ -80,7 +80,7 @@ export class LogState {
     return { epoch: this.epochs.last, offset: this.endOffset }
   }
 
-  /** The configuration of the last epoch start; undefined while the initial voters apply. */
+  /** The Raft voter set of the last epoch start; undefined while the initial voters apply. */
   get voters(): VoterSet | undefined {
     return this.epochs.entries.at(-1)?.voters
   }
@@ -90,7 +90,7 @@ export class LogState {
     return asLocalLogStartOffset(Math.max(this.#firstOffset, this.logStart, this.released))
   }
 
-  /** True if the local start offset can be derived only from `released`. */
+  /** True if `released` lies inside the log's first segment or append, so that it determines the local start offset. */
   get beginsInside(): boolean {
     return this.released > Math.max(this.#firstOffset, this.logStart)
   }
@@ -110,7 +110,7 @@ export class LogState {
     if (last !== undefined) last.rolled = true
   }
 
-  /** Applies a record. `append` and `copy` records need `piece`: the new piece, or the existing one with its new location. */
+  /** Applies a record. For `append` and `copy` records, `piece` is the appended data with its location in the journal. */
   apply(record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>, piece?: Piece): void {
     switch (record.type) {
       case 'hard-state':
@@ -148,7 +148,10 @@ export class LogState {
     }
   }
 
-  /** The bytes that remain of the segment or piece in which a truncation to `offset` falls. Undefined if the file must be read to tell. */
+  /**
+   * Returns how many bytes remain of the segment or append that a truncation to `offset` splits. Undefined if that requires reading
+   * the segment file.
+   */
   keptBytes(offset: Offset): number | undefined {
     if (offset >= this.endOffset) return 0
     if (offset < this.fileEnd) {
@@ -175,7 +178,10 @@ export class LogState {
     this.endOffset = piece.end
   }
 
-  /** An append must start at the log end. In an empty, installed log, its first batch may instead straddle the log start offset. */
+  /**
+   * An append must start at the log end. The exception is a log that is empty after a snapshot install, whose first batch may
+   * straddle the log start offset.
+   */
   #mayBeginAt({ base, end }: Pick<BlobRecord, 'base' | 'end'>): boolean {
     if (base === this.endOffset) return true
     const isEmpty = this.segments.length === 0 && this.tail.length === 0
@@ -253,7 +259,7 @@ export class LogState {
     this.tailBytes -= piece.bytes
     if (piece.base >= offset) return
     assert(keptBytes > 0 && keptBytes < piece.bytes, 'a cut piece keeps whole batches')
-    // Mutate the piece in place, because the frame being filled may still have to set its location.
+    // Shorten the append in place, because the journal frame being built may still need to set its location on this object.
     piece.end = offset
     piece.bytes = keptBytes
     this.tail.push(piece)
@@ -316,7 +322,7 @@ export class LogState {
   }
 }
 
-/** Copies an epoch table, so that the accepted table can run ahead of the journaled one. */
+/** Copies an epoch table, so that the copy can include epochs that are not journaled yet. */
 export function copyEpochs(table: EpochTable): EpochTable {
   return new EpochTable(table.entries)
 }

@@ -22,7 +22,7 @@ export class JournalMaintenance {
   #freeingSpace: Promise<void> | undefined
   #checkpointing: Promise<boolean> | undefined
   #retryTimer: Timer | undefined
-  /** Set while a file is being added during the recycling of others. */
+  /** Set while a journal file is being added in the background during recycling. */
   #adding: Promise<void> | undefined
   /** The size of the largest frame that did not fit. */
   #wantedBytes = 0
@@ -77,21 +77,24 @@ export class JournalMaintenance {
     return this.#beginCheckpoint({ isNeeded: true })
   }
 
-  /** A checkpoint is due after each filled file, because startup replays everything since the last one. Freeing space goes first. */
+  /**
+   * A checkpoint is due each time a journal file has filled, to limit the replay at startup. None is started while journal space is
+   * being freed.
+   */
   #isCheckpointDue(): boolean {
     const { slots, options } = this.#deps
     if (this.#stopped || this.#freeingSpace !== undefined || this.#checkpointing !== undefined) return false
     return slots.filledBytes - this.#checkpointedBytes >= options.journalFileBytes
   }
 
-  /** On a full disk, spare files are deleted to make space for the checkpoint only if it `isNeeded`. */
+  /** Starts a checkpoint write. If `isNeeded` and the disk is full, spare journal files are deleted to make space for the checkpoint. */
   #beginCheckpoint({ isNeeded }: { readonly isNeeded: boolean }): Promise<boolean> {
     const writing = this.#writeCheckpoint(isNeeded)
     this.#checkpointing = writing.finally(() => (this.#checkpointing = undefined))
     return this.#checkpointing
   }
 
-  /** Seals the active segment's index of each log that is fully written back. Starts no further seal after `untilMs`. */
+  /** Completes and fsyncs the active segment's index for each log that is fully written back. Stops at the deadline `untilMs`. */
   async sealIndexes(untilMs: number): Promise<void> {
     const { files, clock, logs } = this.#deps
     for (const log of logs()) {
@@ -117,8 +120,8 @@ export class JournalMaintenance {
   }
 
   /**
-   * Emptying journal files itself takes journal space, for copies and extents. Once that has used up the reserve, a file is added
-   * even beyond the size limit, because waiting for the recycling would deadlock.
+   * Adds a journal file, even beyond the size limit, if the reserve is used up. Recycling itself needs journal space for copy and
+   * extent records, so waiting for it would deadlock.
    */
   #growReserve(bytes: number): void {
     const { slots, committer, onError } = this.#deps
@@ -177,8 +180,8 @@ export class JournalMaintenance {
     if (eager && this.#mayGrow() && (await this.#grow()) && !this.#isLowOnSpace()) return
     this.#isRecycling = true
     await this.#recycle().finally(() => (this.#isRecycling = false))
-    // Exceed the size limit only for the reserve, for a frame larger than any file, or if the active file is the only one, since it
-    // can't be recycled until the next is started. The excess is deleted when it is recycled.
+    // Grow beyond the size limit only if there is no spare file, if a frame is larger than any file, or if the active file is the
+    // only one and so can't be recycled. Excess files are deleted when they are recycled.
     const oversize = (): boolean => this.#wantedBytes + SLOT_HEADER_BYTES > options.journalFileBytes
     const must = (): boolean => this.#isOutOfSpace() && (slots.spares === 0 || oversize() || slots.live.length === 1)
     while (((this.#isLowOnSpace() && this.#mayGrow()) || must()) && !this.#closed) {
@@ -186,7 +189,7 @@ export class JournalMaintenance {
     }
   }
 
-  /** Whether the journal may grow just for speed. That must stay within its size limit, and never use the disk's reserve. */
+  /** Whether an optional journal file may be added: it must fit within the journal's size limit and must not use the disk reserve. */
   #mayGrow(): boolean {
     return this.#deps.slots.canGrow && this.#deps.space.mayGrowJournal
   }
@@ -218,7 +221,8 @@ export class JournalMaintenance {
           holders.push(log)
         }
       }
-      // Wait only for these logs' writebacks, because under load some writeback is always running.
+      // Write long tails back to their segments, and copy short ones forward in the journal. Wait only for these logs, because under
+      // load some other writeback is always running.
       const long: Log[] = []
       for (const log of holders) {
         if (log.state.tailBytes > options.copyForwardBytesMax) long.push(log)

@@ -33,13 +33,16 @@ export class NodeState {
     else log.apply(record, piece)
   }
 
-  /** Adds a newly created log and clears its tombstone, which the same frame carries over into its hard state. */
+  /**
+   * Adds a newly created log and deletes its replica tombstone. The same journal frame stores the tombstone as the new log's hard
+   * state.
+   */
   add(log: LogState): void {
     this.logs.set(log.incarnation, log)
     this.tombstones.delete(log.id)
   }
 
-  /** The sequence numbers of the journal files that hold the only copy of some piece. */
+  /** The sequence numbers of the journal files that hold appends which are not in a segment yet. */
   neededSequences(): Set<number> {
     const needed = new Set<number>()
     for (const log of this.logs.values()) {

@@ -37,7 +37,10 @@ export function areReplacedSegmentsUnchanged(log: Log, op: ReplaceOp): boolean {
   })
 }
 
-/** The record and data bytes of the log's whole queue, which must share one frame with the truncation at its front. */
+/**
+ * Returns the record and data bytes of all the log's queued operations. A truncation must be journaled in one frame with everything
+ * queued after it.
+ */
 export function truncationFrameBytes(log: Log): [number, number] {
   let meta = 0
   let data = 0

@@ -47,7 +47,7 @@ export function encodeVoters(out: ByteWriter, voters: VoterSet | undefined): voi
   }
 }
 
-/** Returns the field to spread into an epoch start: nothing if the voters are inherited. */
+/** Returns `{ voters }`, or an empty object if the epoch inherits the previous epoch's voters. */
 export function decodeVoters(input: ByteReader): Pick<EpochStart, 'voters'> {
   const sets = input.u8()
   if (sets === 0) return {}

@@ -3,7 +3,10 @@
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { StoredHardState } from '../store.ts'
 
-/** Merges two tombstones so that the promises of both are kept: the later term with its vote, and the higher floor. */
+/**
+ * Merges two tombstones of a replica, keeping the stricter values: the later term with its vote, and the higher `floor` (the minimum
+ * log position required for a vote).
+ */
 export function stricterTombstone(
   stored: StoredHardState | undefined,
   given: StoredHardState | undefined,

@@ -1,4 +1,4 @@
-// Splits an append into pieces no larger than a segment.
+// Splits an append into parts no larger than a segment.
 
 import type { BatchSummary } from '../../records/batch-header.ts'
 

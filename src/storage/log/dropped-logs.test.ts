@@ -40,7 +40,6 @@ for (const how of ['drop', 'log-start'] as const) {
     const log = existingLog(store)
     const { disk } = world
     const path = '/data/logs/a.1/00000000000000000000.log'
-    // The reader first builds the index, and then reads the requested data.
     disk.holds = (call) => call.path === path && ['read', 'unlink'].includes(call.operation)
     const reading = Promise.resolve(log.read({ from: asOffset(0), below: asOffset(1), maxBytes: 1 }))
     reading.catch(() => {})

@@ -26,7 +26,10 @@ export function checkContiguous(log: AcceptedLog, batches: Uint8Array, summary: 
   assert(bytes === batches.length, () => `summary of ${bytes} bytes for ${batches.length}`)
 }
 
-/** The offset at which an append must start: the log end, except that the first batch after an install may straddle the log start. */
+/**
+ * The offset at which an append must start. That is the log end, except that the first batch after a snapshot install may straddle
+ * the log start offset.
+ */
 function startOf({ end: { offset: end }, logStart }: AcceptedLog, first: BatchSummary): Offset {
   const { baseOffset, lastOffset } = first
   const straddles = end === logStart && baseOffset < end && lastOffset >= end

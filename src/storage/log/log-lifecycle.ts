@@ -46,7 +46,7 @@ export class LogLifecycle {
     this.#onDropJournaled?.()
   }
 
-  /** Sets the only listener, which is the log's next incarnation, whose creation waits for this drop. */
+  /** Registers the single listener for the drop being journaled. A recreated log with the same id uses it to delay its own creation. */
   onDropJournaled(listener: () => void): void {
     this.#onDropJournaled = listener
   }

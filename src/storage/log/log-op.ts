@@ -16,7 +16,10 @@ export interface DurableMark {
 
 export interface CreateOp {
   readonly kind: 'create'
-  /** Whether the drop of this id's previous incarnation is journaled. The creation waits for that, so that only one incarnation exists. */
+  /**
+   * Whether the previous log with this id, if any, has its drop journaled. The creation waits for that, so that the two logs never
+   * coexist.
+   */
   readonly isFree: () => boolean
   /** True if the log starts from a tombstone, whose hard state must go into the same frame. */
   readonly hasTombstone: boolean

@@ -76,7 +76,7 @@ export class LogQueue {
     for (const op of this) if (op.kind === 'drop') op.tombstone = undefined
   }
 
-  /** The accepted hard state, until it is journaled. It may overtake the changes. */
+  /** The latest hard state, until it is journaled. It may be journaled ahead of the queued changes. */
   get hardState(): StoredHardState | undefined {
     return this.#hardState
   }
@@ -91,7 +91,7 @@ export class LogQueue {
     return state
   }
 
-  /** Pieces in journal files up to this sequence number are to be copied forward; 0 if none are. */
+  /** Appends in journal files up to this sequence number must be copied to the active journal file; 0 if there is no such request. */
   get copyUpTo(): number {
     return this.#copyUpTo
   }
@@ -100,7 +100,7 @@ export class LogQueue {
     this.#copyUpTo = upToSequence
   }
 
-  /** Calls back once the requested copies and the waiting extents are durable, even if the changes are blocked. */
+  /** Calls back once the requested copies and pending extent records are durable, even if the log's queued changes are blocked. */
   whenMoved(callback: () => void): void {
     this.#onMoved = [...(this.#onMoved ?? []), callback]
   }

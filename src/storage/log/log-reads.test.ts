@@ -163,7 +163,7 @@ test('sequential readers resume without a scan, even after a truncation', async 
     for (let from = 1; from < 5; from++) reads.push(await readsOf(from), await readsOf(from - 1))
     return reads
   }
-  // One disk read for the header and one for the batch. The second reader starts at the beginning, where there is nothing to skip.
+  // Each read takes two disk reads: one for the batch header and one for the batch.
   assert.deepEqual(await readOn(), [2, 2, 2, 2, 2, 2, 2, 2])
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))

@@ -84,7 +84,10 @@ export class LogReadPath {
     }
   }
 
-  /** Also returns undefined if a truncation, a drop or a local start change invalidated the search. */
+  /**
+   * Searches one segment for the timestamp. Returns undefined if there is no match, or if a truncation, a drop or a local start
+   * change invalidated the search.
+   */
   async #seekIn(
     log: Log,
     segment: SegmentState,
@@ -189,7 +192,10 @@ export class LogReadPath {
     }
   }
 
-  /** Returns undefined if the read must be retried. `above` is damage in a part of the segment that is about to be truncated. */
+  /**
+   * Reads from the segment file, or returns undefined if the read must be retried. `above` is a known corrupt range in a part of the
+   * segment that is about to be truncated.
+   */
   async #tryRead(
     log: Log,
     segment: SegmentState,
@@ -246,13 +252,13 @@ export class LogReadPath {
       base: baseOffset,
       end: endOffset,
       bytes,
-      // Skip the epoch check below the local start offset, where a filler may span several epochs.
+      // Skip the epoch check below the local start offset, where an empty batch left by compaction may span several epochs.
       epochAt: (offset) => {
         return offset < log.localStart || offset >= log.cleanBelow ? undefined : log.epochs.epochAt(offset)
       },
     })
     if (found === undefined || log.truncations !== truncations || log.lifecycle.isDropped) return undefined
-    // Part of the scanned range was truncated and may hold new batches, so the result is void.
+    // Discard the result if the segment was truncated during the scan, because the scanned range may now hold different batches.
     if (isCut()) return undefined
     log.damages.report(found, log.cleanBelow)
     return found
@@ -304,7 +310,10 @@ function cutSince(log: Log, segment: SegmentState): () => boolean {
   return () => segment.bytes < bytes || (endOffset > clean && log.cleanBelow !== clean)
 }
 
-/** Trims a leading filler batch to start at `from`. A filler may cover several former batches, and a follower's log may end between two. */
+/**
+ * If the read begins with a filler (an empty batch left by compaction), trims the filler to start at `from`. A follower's log may end
+ * in the middle of the filler's offset range.
+ */
 function fillerFrom(from: Offset, read: StoredBytes): StoredBytes {
   const first = read.chunks[0]
   if (first === undefined || baseOffsetAt(first, 0) >= from || !isFillerAt(first, 0)) return read
@@ -324,8 +333,8 @@ function corrupt(log: Log, segment: SegmentState, error: unknown): StoreError {
 }
 
 /**
- * Checks each batch's leader epoch against the epoch table (law R1), because the CRC does not cover it. Uses the batch's last offset,
- * because a filler that starts below the local start offset may span several epochs.
+ * Checks each batch's leader epoch against the epoch table (law R1), because the CRC does not cover that field. The lookup uses the
+ * batch's last offset, because an empty batch left by compaction may start below the local start offset and span several epochs.
  */
 function checkEpochs(log: Log, read: StoredBytes): void {
   for (const chunk of read.chunks) {

@@ -104,7 +104,7 @@ test('nothing is written over truncated bytes of a file before the truncation is
   const sent = [append(log, 3000), append(log, 3000)]
   await world.do(store.flush())
   await world.pass(100)
-  // This triggers a later writeback of all idle tails, including the first log's.
+  // Appending to another log arms the idle timer, which later writes back the tails of both logs.
   append(create(store, 'other'))
   await world.do(store.flush())
   const file = '/data/logs/a.1/00000000000000000000.log'

@@ -158,7 +158,7 @@ export class Log implements StoredLog {
   saveHardState(state: StoredHardState): void {
     this.lifecycle.checkOpen()
     const { term, votedFor, suspect } = state
-    // Drop the floor below `Level.MEMBERSHIP`, where voters can't change and it protects nothing.
+    // Below `Level.MEMBERSHIP`, don't store the hard state's `floor`. It is needed only when the voter set can change.
     this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
     this.queue.putHardState(this.#hardState)
     this.#host.wake(this)
@@ -298,7 +298,10 @@ export class Log implements StoredLog {
     this.#host.roll(this)
   }
 
-  /** Increases with every truncation, install and file swap. A read that overlapped one starts over. */
+  /**
+   * A counter that increases with every truncation, snapshot install and segment replacement. A read restarts if the counter changes
+   * while it runs.
+   */
   get truncations(): number {
     return this.#truncations
   }
@@ -316,8 +319,8 @@ export class Log implements StoredLog {
   }
 
   /**
-   * Discards the queued changes except the creation, because a full disk may never have journal space for them. Callers of `settled`
-   * wait for the drop instead.
+   * Queues the log's drop. Other queued changes, except the creation, are discarded, because on a full disk they could block the drop
+   * forever. Pending `settled` calls resolve after the drop.
    */
   enqueueDrop(tombstone: StoredHardState | undefined): void {
     this.lifecycle.dropAccepted()
@@ -344,7 +347,7 @@ export class Log implements StoredLog {
     return isQueued || this.durableState.isCommitting || files.isDirect || files.written !== undefined
   }
 
-  /** The offset below which the segment files agree with the accepted log, given the queued truncations and installs. */
+  /** The offset below which the segment files match the log's current contents. Queued truncations and installs lower it. */
   get cleanBelow(): Offset {
     let below = this.state.fileEnd
     for (const op of this.queue) {

@@ -1,4 +1,5 @@
-// Computes the durable position while a truncation is pending: one before the truncation point, which survives either way (law R1).
+// Computes the durable position to report while a truncation is pending. It lies just before the truncation point, so it is valid
+// whether or not the truncation becomes durable (law R1).
 
 import { asOffset } from '../../base/brand.ts'
 import { NO_EPOCH, type EpochTable } from '../../base/epoch-table.ts'

@@ -1,4 +1,5 @@
-// Tests which snapshots are valid and which are kept. Later snapshots never displace the last settled one at or above the log start.
+// Tests which snapshots are valid and which are retained. Newer snapshots never displace the last committed one at or above the log
+// start offset.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,9 +1,9 @@
 // Snapshots of derived state, stored beside a log as `<offset>-<epoch>.snapshot`. A snapshot is unusable if the log does not contain
 // its position, or if it is below the local start offset, because the records after it can't be read here.
 //
-// Retention keeps the newest two settled snapshots (those that no truncation can invalidate), and the oldest and newest unsettled
-// ones. Once a settled snapshot has existed at or above the local start, the oldest usable one is therefore always settled: it is
-// either no newer than that one, or its replacement.
+// A snapshot is "settled" if its position is committed, so that no truncation can invalidate it. Retention keeps the newest two
+// settled snapshots, and the oldest and newest unsettled ones. So once a settled snapshot has existed at or above the local start,
+// the oldest usable snapshot is always settled.
 //
 // Format: "CHSN", version u16, 0 u16, epoch i32, offset i64, body bytes u32, CRC-32C of the body u32, body.
 
@@ -32,7 +32,7 @@ export class SnapshotFiles implements Snapshots {
   #last: Promise<boolean> = Promise.resolve(true)
   #waiting: Snapshot | undefined
   #settled: Position | undefined
-  /** The position of the last adopted snapshot, which is kept until the log reaches it. */
+  /** The position of the last snapshot received from another replica. That snapshot is kept until the log reaches its position. */
   #adopted: Position | undefined
 
   /** `ready` makes sure that the log's folder exists. */
@@ -142,7 +142,10 @@ export class SnapshotFiles implements Snapshots {
     }
   }
 
-  /** Deletes obsolete snapshots, including those that a truncation left above the log end. An adopted one is kept for the log to reach. */
+  /**
+   * Deletes obsolete snapshots, including those that a truncation left above the log end. A snapshot received from another replica is
+   * kept until the log reaches it.
+   */
   async #removeOld(): Promise<void> {
     const names = await this.#names()
     const held = names.filter((name) => this.#holds(positionOf(name)))
@@ -152,7 +155,8 @@ export class SnapshotFiles implements Snapshots {
     const others = held.filter((name) => !isSettled(name))
     const kept = new Set([...settled.slice(-KEPT), ...others.slice(0, 1), ...others.slice(-1)])
     const adopted = this.#adopted
-    // Keep it even if it is not ahead of the log, whose later epoch and higher local start the coming install will discard.
+    // Keep the received snapshot even if the log seems to be ahead of it, because the pending install will discard the log's later
+    // epochs and reset its local start offset.
     const isPast = adopted && (this.#holds(adopted) || adopted.offset < this.#log.logStart)
     if (adopted !== undefined && isPast === false) kept.add(nameOf(adopted))
     for (const name of names) {

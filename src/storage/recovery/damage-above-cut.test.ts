@@ -83,7 +83,7 @@ test('data that is truncated and rewritten during a damage scan is not reported 
     await cutAtTwo(world, log)
     const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
     let reads = 0
-    // The first two reads belong to the lookup, which finds the corrupt batch.
+    // Stall the third read of the file. The first two belong to the lookup that finds the corrupt batch.
     world.disk.holds = (call) => isWrite(call) || (call.operation === 'read' && call.path === FILE && ++reads === 3)
     const seeking = log.seekTimestamp(1004, log.end.offset)
     await world.pass(100)

@@ -17,8 +17,9 @@ export interface CorruptionTarget {
 }
 
 /**
- * Picks a byte in a frame that replay needs and that two more frames follow. The first of those proves that the frame was fsynced,
- * and is itself fsynced. Falls back to a byte of the checkpoint if there is no such frame. `pick` is uniform in [0, 1).
+ * Picks a journal byte whose corruption recovery must detect. The byte is in a frame that replay needs and that two more frames
+ * follow, so the damage can't be mistaken for a torn write. Without such a frame, picks a byte of the checkpoint. `pick` is uniform
+ * in [0, 1).
  */
 export function pickCorruptionTarget(
   checkpoint: FileBytes,

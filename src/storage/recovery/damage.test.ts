@@ -102,7 +102,6 @@ test('a read detects a corrupt batch and reports it once, and only the batches a
   assert.deepEqual(heard, [{ from: 2, to: 4 }])
   assert.deepEqual(log.end, position(1, 6))
   await assert.rejects(world.do(log.seekTimestamp(0, log.end.offset)), isCorrupt)
-  // The log keeps working, and appends go to a new segment.
   log.startEpoch(asLeaderEpoch(2))
   const more = append(log, LARGE)
   await repair(world, log, sent)

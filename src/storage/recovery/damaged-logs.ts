@@ -1,4 +1,5 @@
-// Finds the logs, and their voters, that a directory with a damaged journal had. They determine whether the node may discard them (law R5).
+// Lists the logs, with their voters, that a directory held before its journal was damaged. The node uses the list to decide whether
+// it may discard those logs (law R5).
 
 import type { EpochStart } from '../../base/epoch-table.ts'
 import type { Disk } from '../../env/disk.ts'
@@ -11,7 +12,7 @@ import type { DamagedLog } from '../store.ts'
 /** Returns the `known` logs plus those created in any readable frame. Some may have been dropped since. */
 export async function logsInJournal(disk: Disk, journal: string, known: readonly DamagedLog[]): Promise<DamagedLog[]> {
   const logs = [...known]
-  /** By incarnation: the start of the highest epoch that names voters. */
+  /** For each log incarnation, the latest epoch start that includes a voter set. */
   const latest = new Map<number, EpochStart>()
   for (const { name } of await disk.list(journal)) {
     if (!JournalSlots.isSlotName(name)) continue
@@ -39,5 +40,5 @@ function startWithVoters(record: JournalRecord): EpochStart | undefined {
   return record.type === 'epoch-start' && record.voters !== undefined ? record : undefined
 }
 
-/** A log's folder ends with its incarnation. */
+/** Parses the incarnation number from the end of the log's folder name. */
 const incarnationOf = ({ directory }: DamagedLog): number => Number(directory.slice(directory.lastIndexOf('.') + 1))

@@ -1,6 +1,6 @@
-// Finds the damaged range of a segment file (law R5): from the first bad batch to the point from which everything up to the recorded
-// end is intact. A good batch between two bad ones is included in the range. Only batches that chain to the end are certain to be
-// real, and not a damaged record's content that looks like a batch.
+// Finds the damaged range of a segment file (law R5). The range runs from the first bad batch to the point from which intact batches
+// continue to the segment's end. Good batches between two bad ones count as damaged, because they could be record contents that
+// merely look like batches.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
@@ -91,7 +91,7 @@ class DamageScan {
   /** Finds the first place after a bad batch from which valid batches chain to the segment's end. */
   async findEndOfDamage(position: number, offset: Offset): Promise<Place | undefined> {
     const { bytes } = this.#segment
-    // Start at `position` itself, because the good batches begin right there if the bad ones are missing entirely.
+    // Search from `position` itself, because if the bad batches are missing entirely, the good ones begin right there.
     for (let at = position; at + BATCH_HEADER_BYTES <= bytes;) {
       const block = await this.#load(at, BATCH_HEADER_BYTES)
       const unreadable = this.#unreadable

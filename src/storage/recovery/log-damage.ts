@@ -8,7 +8,7 @@ import type { DamagedRange } from '../store.ts'
 
 export class LogDamage {
   readonly #bySegment = new Map<Offset, SegmentDamage>()
-  /** Damage entirely below the local start offset is not reported, but is still tracked, because file scans must skip it. */
+  /** The log's start offsets. Damage below the local start offset is not reported, but is still tracked so that file scans can skip it. */
   readonly #starts: Pick<LogStartOffsets, 'localStart'>
   readonly #listeners: ((damage: DamagedRange) => void)[] = []
 

@@ -67,8 +67,8 @@ async function matchLog(env: StoreEnv, path: string, log: LogState, level: numbe
       continue
     }
     if (parsed.kind !== 'log') {
-      // Delete indexes that can't be trusted. A wrong time entry would go unnoticed, and a rewritten segment's offset index may be
-      // the old file's.
+      // Delete index files that may be wrong. An unsealed time index can't be verified on use, and a rewritten segment's offset index
+      // may belong to the old file.
       const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
       if (!isUsable) await unlinkIfExists(disk, `${path}/${name}`)
       continue
@@ -148,7 +148,7 @@ function isDroppedLog(folder: string, live: ReadonlyMap<string, LogState>): bool
   return stem !== undefined && !live.has(stem)
 }
 
-/** Returns false if the folder can't be removed because it holds other files than a log's. */
+/** Deletes a log's files and its folder. Returns false if the folder remains because it also holds other files. */
 async function removeFolder(disk: Disk, path: string): Promise<boolean> {
   for (const name of (await listIfExists(disk, path)) ?? []) {
     if (isLogFile(name)) await unlinkIfExists(disk, `${path}/${name}`)

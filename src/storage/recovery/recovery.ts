@@ -172,7 +172,7 @@ async function replay(
   return replayJournal(used, cursor, apply, Math.ceil(journalFileBytes / READS_PER_FILE))
 }
 
-/** Rewrites the frame in place. A file's first frame is rewritten with the file header, because the two were written together. */
+/** Writes the frame again in place, in case its earlier fsync failed. A file's first frame is rewritten together with the file header. */
 async function rewrite(frame: ReplayedFrame, found: readonly FoundSlot[]): Promise<void> {
   const slot = found.find(({ head }) => head?.sequence === frame.sequence)
   assert(slot !== undefined, 'the file of a frame just read')
@@ -186,7 +186,10 @@ function isOfCursor(head: SlotHeader, { cursor }: Checkpoint): boolean {
   return sameGeneration(head.generation, cursor.generation) && head.sequence >= cursor.sequence
 }
 
-/** Sorts the found files into live and spare slots. Deletes those left too short by a crash, on which recovery never relies. */
+/**
+ * Sorts the journal files found at startup into live and spare slots. Deletes files that a crash left too short, which recovery never
+ * needs.
+ */
 async function adopt(
   slots: JournalSlots,
   found: readonly FoundSlot[],
@@ -217,7 +220,7 @@ async function openGeneration(
     readonly generation: JournalGeneration
     readonly nextLsn: number
     readonly nextSequence: number
-    /** The names of the journal files that the previous checkpoint does not need either. */
+    /** The journal files that the previous checkpoint does not need. */
     readonly idle: ReadonlySet<string>
   },
 ): Promise<void> {

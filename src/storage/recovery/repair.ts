@@ -22,7 +22,7 @@ interface Job {
   readonly rewrite: SegmentRewrite
   /** Where the next batch must begin. */
   next: Offset
-  /** The leader's batches may hold later records than compaction had left here. */
+  /** The repaired segment's max timestamp. It can rise, because the leader's batches may hold records that compaction had removed here. */
   maxTimestampMs: number
 }
 
@@ -119,7 +119,8 @@ export class SegmentRepairs {
     const segment = log.state.segments.find((one) => one.baseOffset === damage.segment)
     // A pending truncation may have removed the segment.
     if (segment === undefined) return undefined
-    // The leader may no longer have data below its log start. A gap below the local start offset is harmless, so a filler covers it.
+    // The leader's batches may start after the damage begins, if its log start offset is higher. A gap below the local start offset
+    // is never read, so it is covered with an empty batch.
     const filled = from > damage.from && from <= log.localStart && from < damage.to
     assert(from === damage.from || filled, () => `repair from ${from}, the damage is at ${damage.from}`)
     await this.#ensureDirectory(log.path)
@@ -154,7 +155,8 @@ export class SegmentRepairs {
     }
     await rewrite.finish()
     this.#jobs.delete(log)
-    // The leader's bytes may hold aborted records that compaction had removed here, and that the index does not list.
+    // Discard the aborted-transaction index. The leader's batches may hold aborted records that were compacted away here and so are
+    // missing from the index.
     await log.txnIndex.discard()
     const counts = await log.replaceSegments({
       replaced: [segment],
@@ -178,7 +180,7 @@ export class SegmentRepairs {
   }
 }
 
-/** Trims a trailing filler batch to end at `to`, because the leader's compaction may have made one that extends past the damage. */
+/** If the last batch is a filler (an empty batch left by the leader's compaction) that extends past the damage, trims it to end at `to`. */
 function upTo(
   to: Offset,
   batches: Uint8Array,
@@ -194,7 +196,7 @@ function upTo(
   return { bytes, summary: [...summary.slice(0, -1), { ...last, lastOffset: asOffset(to - 1) }] }
 }
 
-/** Checks that the batches continue the job, stay within the damaged range, and have valid CRCs and leader epochs. */
+/** Checks that the batches start at `job.next`, stay within the damaged range, and have valid CRCs and leader epochs. */
 function checkBatches(log: Log, job: Job, batches: Uint8Array, summary: readonly BatchSummary[]): void {
   let { next } = job
   let at = 0

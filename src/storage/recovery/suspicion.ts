@@ -1,7 +1,7 @@
-// Resets a data directory whose journal or checkpoint is damaged, if its Raft groups can restore it (law R5). The votes,
-// acknowledgements and group creations after the damage are unknown, so none of its contents can be trusted. The directory keeps its
-// identity (law R6), its contents are set aside for inspection, and it restarts empty. A marker file is made durable first. While
-// that exists, every replica in the directory is suspect, including replicas that the node does not know yet.
+// Resets a data directory whose journal or checkpoint is damaged, so that its replicas can be fetched again from other nodes (law
+// R5). Votes and acknowledged writes after the damage are lost, so none of the contents can be trusted. The directory keeps its
+// identity (law R6), its contents are moved aside for inspection, and it restarts empty. A marker file is made durable first. While
+// the marker exists, every replica in the directory, even one created later, is "suspect": it may have lost acknowledged data.
 
 import { crc32c } from '../../base/crc32c.ts'
 import { CHECKPOINT_FILE } from '../journal/checkpoint.ts'
@@ -15,28 +15,28 @@ const FORMAT = 'chronik-suspect'
 const VERSION = 1
 const SET_ASIDE = ['journal', 'logs', CHECKPOINT_FILE] as const
 
-/** `setting-aside`: the directory's contents are invalid. `begun`: they were written after the marker. */
+/** `setting-aside`: the damaged contents have yet to be moved away. `begun`: the directory was reset, and its contents are new. */
 type Stage = 'setting-aside' | 'begun'
 
-/** Whether every replica in the directory is suspect. Also finishes a reset that an earlier startup began. */
+/** Whether the directory is marked as having possibly lost acknowledged data. Also finishes a reset that an earlier startup began. */
 export async function isSuspect(env: StoreEnv, directory: string): Promise<boolean> {
   const stage = await readStage(env, directory)
   if (stage === 'setting-aside') await setAside(env, directory)
   return stage !== undefined
 }
 
-/** Empties the directory and marks it as suspect. Durable when it resolves. */
+/** Empties the directory and marks it as having possibly lost acknowledged data. Durable when it resolves. */
 export async function resetAsSuspect(env: StoreEnv, directory: string, damage: string): Promise<void> {
   await writeStage(env, directory, 'setting-aside')
   await setAside(env, directory, damage)
 }
 
-/** Marks a new directory that replaces a lost one, so that all of its replicas are suspect. Durable when it resolves. */
+/** Marks a new directory that replaces a lost one, because its replicas may lack acknowledged data. Durable when it resolves. */
 export function markDirectorySuspect(env: StoreEnv, directory: string): Promise<void> {
   return writeStage(env, directory, 'begun')
 }
 
-/** Durably removes the suspect marker. Call it once every Raft group that had a replica here has one again. */
+/** Durably removes the marker for possible data loss. Call it once every replica that this directory held has been recreated. */
 export async function clearSuspectMarker(env: Pick<StoreEnv, 'disk'>, directory: string): Promise<void> {
   await unlinkIfExists(env.disk, `${directory}/${SUSPECT_FILE}`)
   await env.disk.syncDirectory(directory)

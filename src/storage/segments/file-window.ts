@@ -10,7 +10,7 @@ export interface SizedFile {
 export class FileWindow {
   #buffer: Uint8Array
   #source: SizedFile | undefined
-  /** The buffer holds this range of the source. */
+  /** The byte range of the source file that is in the buffer. */
   #from = 0
   #to = 0
 

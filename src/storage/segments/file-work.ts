@@ -21,7 +21,7 @@ export interface PendingFileChanges {
 /** Segment writes that are fsynced, and whose extent records are not journaled yet. */
 export interface UnjournaledExtents {
   readonly extents: readonly Extent[]
-  /** The last append of a direct write; undefined for a writeback. */
+  /** The last append of a write that bypassed the journal; undefined for a writeback. */
   readonly mark: DurableMark | undefined
 }
 

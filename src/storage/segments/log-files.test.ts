@@ -94,7 +94,7 @@ test('an index counts as complete unless its segment grew or the log was truncat
   const cases: readonly (readonly [(log: Log, segment: SegmentState) => void, boolean])[] = [
     [() => {}, true],
     [(_, segment) => (segment.bytes += 100), false],
-    // Simulates a truncation after which the segment grew back to its old size.
+    // Simulate a truncation after which the segment grew back to its old size.
     [(log) => log.restartReads(), false],
   ]
   for (const [meanwhile, whole] of cases) {

@@ -116,8 +116,8 @@ export class LogFiles {
   }
 
   /**
-   * Applies a durable truncation, log start change or drop to the files. `otherWrites` resolves once no snapshot or aborted index is
-   * being written to the log's folder. Such a write would fail if the folder were removed under it, or would leave the folder behind.
+   * Applies a durable truncation, log start change or drop to the files. Before removing a dropped log's folder, waits for
+   * `otherWrites`: the snapshot and transaction index writes that still use the folder.
    */
   applyDurableChanges(log: Log, otherWrites: () => Promise<unknown>): void {
     if (!this.#state.logs.has(log.incarnation)) {
@@ -155,7 +155,7 @@ export class LogFiles {
     }
   }
 
-  /** Writes the pieces to segments and returns their extents, or undefined if the disk is full. */
+  /** Writes the appends to segments and returns their extents, or undefined if the disk is full. */
   async #write(log: Log, pieces: readonly Piece[]): Promise<Extent[] | undefined> {
     const last = log.state.segments.at(-1)
     // A damaged segment takes no more appends, so that it stays unchanged until it is repaired.
@@ -213,7 +213,8 @@ export class LogFiles {
     const wanted = indexedSegmentOf(log, { baseOffset: base, bytes })
     await this.#indexing(wanted, async () => {
       if (!(await this.#indexes.seal(wanted, { scan }))) return
-      // Wait for the extents: the seal can finish before they are journaled, and only they tell the log's state where the segment ends.
+      // Mark the segment as indexed only after its extent records are journaled, because until then the log's state has the old
+      // segment size.
       log.files.afterExtents(() => {
         const segment = log.state.segments.find((s) => s.baseOffset === base)
         if (segment === undefined || segment.bytes !== bytes) return
@@ -259,8 +260,8 @@ export class LogFiles {
   }
 
   /**
-   * Renames the new file into place, once its record is durable. Reads that overlap any part of the swap restart, so that bytes that
-   * don't match the old segment are not mistaken for damage.
+   * Renames the rewritten segment file into place, once its journal record is durable. Concurrent reads are restarted, so that they
+   * don't mistake the new file's bytes for corruption of the old one.
    */
   async #swap(log: Log, op: ReplaceOp): Promise<void> {
     log.restartReads()
@@ -271,7 +272,8 @@ export class LogFiles {
     await this.#files.forget(path)
     await this.#indexes.remove(log.path, base)
     for (const { baseOffset } of op.replaced) log.damages.healed(baseOffset)
-    // Keep the batches above a pending truncation or install. They differ from the file's, and exist only in memory.
+    // Evict the replaced range from the tail cache, but only up to a pending truncation or install. The batches after that point
+    // exist only in memory.
     log.tail.forget(asOffset(Math.min(op.replaced.at(-1)!.endOffset, log.cleanBelow)))
     log.restartReads()
     log.files.endSwap()
@@ -287,7 +289,10 @@ export class LogFiles {
     })
   }
 
-  /** Any error here is fatal. Full disks and index errors are handled earlier, so it means that the files can't be trusted. */
+  /**
+   * Runs a background file task, and ends the process if it fails. Full disks and index errors are handled inside the task, so any
+   * other error means that the files can't be trusted.
+   */
   #run(body: () => Promise<void>): Promise<void> {
     const running = body()
       .catch((error: unknown) => this.#host.fatal('a segment file could not be written', error))

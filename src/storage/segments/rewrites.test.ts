@@ -58,7 +58,6 @@ test('several sealed segments are durably merged into one while reads continue',
   assert.deepEqual(bases(again), [0, 1, 4, 5])
   assert.deepEqual(await world.read(again), all)
   assert.equal(again.tombstonesRemovedBelow, 4)
-  // Also recover from the checkpoint.
   await world.do(reopened.close())
   world.host.kill()
   assert.equal(existingLog(await world.open()).tombstonesRemovedBelow, 4)
@@ -88,7 +87,6 @@ for (const how of ['kill', 'cut'] as const) {
       const working = async (): Promise<void> => {
         const rewriter = await log.rewriteSegments(range(0, 3))
         await rewriter?.write(Buffer.concat([filler(0, 1), sent[2]!]))
-        // The log keeps taking appends meanwhile.
         append(log, LARGE)
         await rewriter?.commit({ tombstonesRemovedBelow: asOffset(2) })
         done = true

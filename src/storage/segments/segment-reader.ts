@@ -62,8 +62,8 @@ export class SegmentReader {
   }
 
   /**
-   * Returns the file position of the batch boundary at `offset`, inside a segment that ends at `end`, and any damage found. If the
-   * offset lies in the damaged range, the position is somewhere in that range, because the part that is kept is damaged anyway.
+   * Returns the file position of the batch that starts at `offset`, and any damage found on the way. `end` is the segment's end
+   * offset. If `offset` lies in the damaged range, an arbitrary position in that range is returned.
    */
   async positionOf(
     segment: IndexedSegment,

@@ -1,9 +1,9 @@
 // Closes a log's active segment once it is `segment.ms` old, whether or not more records arrive. Retention, compaction and tiered
 // storage all need closed segments, and a slow log would otherwise keep its records in the journal for hours.
 //
-// The age is measured by this node's clock, not by record timestamps: a backfill of old records would get a segment per second, and
-// a record from the future would keep its segment open. A roll is not journaled. After a restart the last segment is open again, as
-// old as its first timestamp says.
+// The age is measured by this node's clock. With record timestamps, a backfill of old records would get a segment per second, and a
+// record from the future would keep its segment open. A roll is not journaled, so after a restart the last segment is open again, and
+// its age is taken from its first timestamp.
 
 import type { Offset } from '../../base/brand.ts'
 import { TIMER_MS_MAX, type Clock, type Timer, type Timers } from '../../env/env.ts'
@@ -91,7 +91,7 @@ export class SegmentRollScheduler {
     active.timer?.cancel()
     const delayMs = Math.max(this.#remainingMs(log, active), this.#deps.delayMsMin)
     active.timer = this.#deps.timers.after(Math.min(delayMs, TIMER_MS_MAX), () => {
-      // Keep rescheduling until the roll is done, because its writeback fails on a full disk.
+      // Re-arm the timer until the roll has happened, because the writeback that it needs can fail on a full disk.
       this.#schedule(log, active)
       if (this.#remainingMs(log, active) <= 0) this.#roll(log)
     })

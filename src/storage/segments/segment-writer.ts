@@ -20,7 +20,7 @@ const REREAD_BYTES_MAX = 4096
 
 export type Extent = Omit<ExtentRecord, 'type' | 'incarnation' | 'epoch'>
 
-/** The pieces to write to one segment, starting at one file position. */
+/** The appends to write to one segment, starting at one file position. */
 export interface SegmentWrite {
   readonly segment: Offset
   readonly position: number
@@ -28,7 +28,7 @@ export interface SegmentWrite {
   readonly bytes: number
 }
 
-/** Assigns pieces to segments, rolling as Kafka does: by size, by the age of the first batch, and on relative offset overflow. */
+/** Assigns appends to segments, rolling as Kafka does: by size, by the age of the first batch, and on relative offset overflow. */
 export function planSegmentWrites(
   last: SegmentState | undefined,
   pieces: readonly Piece[],
@@ -98,8 +98,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Truncates what a failed `write` of these parts left on a full disk. It used up the last free space, and old records can't be
-   * deleted until there is space for a snapshot.
+   * Removes the partial data that a failed `write` left on a full disk. This frees space for a snapshot, which retention needs before
+   * it can delete old records.
    */
   async truncateFailedWrite(directory: string, parts: readonly SegmentWrite[]): Promise<void> {
     for (const { segment, position } of parts) {
@@ -147,7 +147,10 @@ export class SegmentWriter {
     this.#directories.add(directory)
   }
 
-  /** Folders created during one fsync of their parent share the next one, because the running one may have missed them. */
+  /**
+   * Fsyncs the logs directory. Callers that arrive during a running fsync share the next one, because the running one may not cover
+   * their folders.
+   */
   #syncLogsDirectory(): Promise<void> {
     this.#nextSync ??= Promise.allSettled([this.#lastSync]).then(async () => {
       this.#lastSync = this.#nextSync
@@ -177,7 +180,7 @@ export function extentOf(part: SegmentWrite): Extent {
   }
 }
 
-/** Returns the piece's CRC, reusing the journal's if the piece was journaled and not truncated since. */
+/** Returns the append's CRC, reusing the one from the journal unless the append was never journaled or has been truncated. */
 function crcOf(piece: Piece): number {
   return piece.blobBytes === piece.bytes ? piece.blobCrc : crcOfBatches(dataOf(piece))
 }

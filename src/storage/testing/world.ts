@@ -163,7 +163,7 @@ export class StoreTestMachine {
     }
     void done.then(() => (through = true))
     await this.simulation.run({ until: () => through || !this.host.alive, untilMs: 60_000 })
-    // Segment files are updated only after the change is durable.
+    // Let background file changes finish, because they start only after the journal commit.
     if (through) await this.pass(20)
     this.host.onDiskStep = undefined
     const failed = !this.host.alive

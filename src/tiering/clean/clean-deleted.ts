@@ -26,8 +26,8 @@ export async function deletedTopics(metadata: TierMetadata, turns: Turns): Promi
 }
 
 /**
- * Throws ObjectStoreError, in which case the tier states stay and the cleanup is retried. Objects uploaded later by a leader that has
- * not seen the deletion become orphans.
+ * Deletes all objects of a deleted topic, then its tier states. Throws ObjectStoreError, in which case the tier states stay and the
+ * cleanup is retried. A leader that has not seen the deletion may still upload objects, which become orphans.
  */
 export async function cleanDeletedTopic(
   store: Bucket['store'],
@@ -36,7 +36,8 @@ export async function cleanDeletedTopic(
   tiers: DeletedTiers,
 ): Promise<void> {
   assert(!metadata.hasTopic(topicId), () => `the objects of topic ${topicId} go while it exists`)
-  // Delete the committed manifests last: they are the deletion guard's proof that no clone of the cluster has continued the topic.
+  // Delete the committed manifests last, because `DeletionGuard` needs them as proof that no clone of the cluster has taken over the
+  // topic's objects.
   const committed = new Set(tiers.map(([, { manifest }]) => manifest))
   const last: ListedObject[] = []
   for await (const objects of objectsOfTopic(store, topicId)) {

@@ -1,6 +1,6 @@
 // Deletes a partition's tiered data after tiering is disabled (KIP-950). The leader records its local log start offset in the
-// metadata, the log start offset moves there, and the manifest follows. Later leaders keep that offset even if their local logs start
-// later, so the segments above it stay in the bucket until the log start offset passes them.
+// metadata and advances the log start offset to it, which expires the tiered segments below. Later leaders use the recorded offset
+// even if their own local logs start later, so the segments above that offset stay in the bucket until retention deletes them.
 
 import { asOffset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
@@ -21,7 +21,7 @@ export async function truncateDisabledTier(
 ): Promise<void> {
   const { log } = replica
   if (!needsTruncation(replica, metadata.tiers.get(log.id))) return
-  // This node may not know yet that tiering was enabled again, or where an earlier leader ended it.
+  // Catch up on the metadata first, because tiering may have been enabled again, or an earlier leader may already have set `endedAt`.
   if (!(await metadata.catchUp())) return
   const state = metadata.tiers.get(log.id)
   if (!needsTruncation(replica, state)) return

@@ -1,6 +1,6 @@
-// Fences earlier leaders of a tiered partition. A leader that uploads nothing leaves an earlier epoch active, and that epoch's last
-// uploads cannot be told from ones it may still commit. So the leader rewrites the same manifest under its own epoch, after which the
-// metadata rejects earlier epochs.
+// Fences earlier leaders of a tiered partition. Until a new leader commits a manifest, the previous leader can still commit its
+// uploads, so they cannot be deleted as orphans. The new leader therefore commits the same manifest under its own epoch, after which
+// the metadata rejects changes from earlier epochs.
 
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -33,7 +33,8 @@ export async function fenceEarlierTierEpochs(
   const { start, end, segments, bytes: tierBytes } = state
   const to = { manifest: name, start, end, segments, bytes: tierBytes }
   const outcome = await metadata.change({ log, epoch, before: state.manifest, to })
-  // If the outcome is unknown, the manifest may still be committed, so it is left to a later leader's orphan check.
+  // Delete the new manifest only after a definite refusal. If the outcome is unknown it may still be committed, so a later orphan
+  // check must decide.
   if (outcome === 'refused') await store.delete([name])
   return outcome === 'done'
 }

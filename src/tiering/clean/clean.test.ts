@@ -66,7 +66,7 @@ function fixture() {
     replicas: () => [replica],
     isController: () => true,
   })
-  /** Names a leader's objects: a segment, and a manifest that becomes the committed one. */
+  /** Generates the object names of a leader in this epoch: a segment, and a manifest that becomes the committed one. */
   const put = (epoch: number, options: { readonly end?: number } = {}) => {
     const names = new TierObjectNamer(TIERED_PARTITION, asLeaderEpoch(epoch), random)
     const { records, extras } = names.segment(asOffset(0))
@@ -120,7 +120,7 @@ test('after tiering is disabled, the log start offset moves to the local log sta
   const ended = { 'remote.storage.enable': false, 'remote.log.delete.on.disable': true }
   const { config } = replica
   replica.config = { ...config, ...ended }
-  // The node does not know yet that tiering was enabled again.
+  // Tiering has been enabled again, but this node learns that only when it catches up on the metadata.
   metadata.news = () => void (replica.config = config)
   assert.deepEqual(await starts(), [0, 3])
   metadata.news = () => {}
@@ -144,7 +144,6 @@ test("a leader deletes earlier leaders' orphans after a day, and fences their ep
     const { objects, more } = await list.apply(store, args)
     return { objects: objects.map((one) => ({ ...one, modifiedMs: modified })), more }
   }
-  // The leader of the active epoch may still be uploading.
   await time.advance(2 * DAY_MS)
   await cleaner.removeOrphans()
   assert.equal(names().length, 6)
@@ -205,7 +204,7 @@ test('nothing is an orphan while the metadata does not cover records that were d
   replica.fill(5)
   write(1, { end: 4 })
   assert.ok(await replica.log.release(asOffset(3)))
-  // An operator accepted the loss of the cluster's newest metadata.
+  // Simulate metadata that was rolled back when an operator accepted data loss.
   write(1, { end: 2 })
   replica.log.loseLeadership()
   replica.log.lead()

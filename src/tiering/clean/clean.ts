@@ -43,7 +43,7 @@ export interface TierCleanerOptions {
   readonly metadata: TierMetadata
   readonly metrics: Metrics
   readonly replicas: () => Iterable<TieredReplica>
-  /** Whether this node is the active controller, which cleans up after deleted topics. Two at a time do no harm. */
+  /** Whether this node is the active controller, which cleans up after deleted topics. It is harmless if two nodes do so at once. */
   readonly isController: () => boolean
   readonly pace?: TierIntervals
 }
@@ -79,7 +79,10 @@ export class TierCleaner {
     this.#timers.clear()
   }
 
-  /** The manual orphan check: one page of partitions after the cursor `after`, whichever node leads them. Throws ObjectStoreError. */
+  /**
+   * Runs one page of the manual orphan check, starting after the cursor `after`. Covers all partitions, not just those that this node
+   * leads. Throws ObjectStoreError.
+   */
   async checkOrphans(remove: boolean, after?: string, inspect?: PartitionInspector): Promise<OrphanPage> {
     const page = await this.#check.checkPage({ remove }, after, inspect)
     this.#metrics.count(page, remove)
@@ -125,13 +128,17 @@ export class TierCleaner {
     })
   }
 
-  /** Returns true if this node leads the partition and earlier leaders are fenced. Fences them first if they left objects. */
+  /**
+   * Returns true if this node leads the partition and earlier leaders can no longer commit uploads. If those leaders left
+   * unreferenced objects, fences their epochs first.
+   */
   async #fenceEarlierLeaders(log: TieredReplica['log']): Promise<boolean> {
     const { bucket, metadata, env } = this.#options
     const { id, role } = log
     const state = metadata.tiers.get(id)
     if (state === undefined || role.kind !== 'leader' || !role.established) return false
-    // If the cluster lost its newest metadata, apparent orphans may hold the records between the tier's end and the local log.
+    // Skip the partition if there is a gap between the tiered data and the local log. The cluster may have lost its newest metadata,
+    // and apparent orphans may hold the missing records.
     if (log.localStart > Math.max(log.logStart, state.end.offset)) return false
     const { epoch } = role
     if (state.epoch >= epoch) return true

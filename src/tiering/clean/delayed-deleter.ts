@@ -20,7 +20,7 @@ const DOUBTS_MAX = 1000
 /** The objects written for a manifest change whose outcome is unknown: it may be committed already, or later. */
 export interface InDoubtTierChange {
   readonly log: LogId
-  /** The change can still be committed as long as this is the committed manifest. */
+  /** The manifest that the change replaces. While that manifest is still the committed one, the change can still be committed. */
   readonly before: string | null
   /** The names of the change's manifest and its pages. */
   readonly lists: readonly string[]
@@ -98,7 +98,7 @@ export class DelayedObjectDeleter {
       await this.#deleteDue()
       await this.#settleDoubts()
     } catch (error) {
-      // The uploader already reports a store outage, so just retry indefinitely.
+      // Retry after any error. Store errors are not reported here, because the uploader already reports outages.
       if (!(error instanceof ObjectStoreError)) this.#options.onFailed(error)
       soonestMs = this.#options.pace.deletionMs
     } finally {
@@ -135,7 +135,7 @@ export class DelayedObjectDeleter {
       try {
         unneeded = await this.#unneededOf(change)
       } catch (error) {
-        // The manifest may have been replaced already. The next run starts from the new one.
+        // Ignore a store error, because the manifest may just have been replaced. The next run reads the new manifest.
         if (!(error instanceof ObjectStoreError)) throw error
       }
       if (unneeded === undefined) continue
@@ -153,9 +153,9 @@ export class DelayedObjectDeleter {
     if (inForce === null) return [...names]
     const list = await this.#options.lists.open(inForce)
     const { manifest } = list
-    // The change may be among the manifests that were set aside for an operator to inspect.
+    // Delete nothing if any manifests were set aside after data loss, because one of them may reference these objects.
     if (manifest.setAside.length > 0) return []
-    // Each manifest derives from the previous one, so what this one does not reference, no later one will.
+    // Keep whatever the committed manifest references. The rest is safe to delete, because later manifests derive from this one.
     for (const name of [inForce, ...manifest.pages.map((page) => page.name)]) names.delete(name)
     const [first] = segments
     if (first === undefined) return [...names]

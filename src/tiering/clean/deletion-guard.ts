@@ -1,9 +1,8 @@
-// The last check before objects are deleted, independent of the caller's reasoning and of the fence.
+// The last check before objects are deleted, independent of the caller's own checks and of the bucket lease.
 //
-// A caller proves that an object is garbage in this cluster's history. That is not enough if a clone of the cluster has continued the
-// partition in the same folder, since the two share their older objects. A cluster that continues a partition deletes the manifest
-// that it replaced. So objects are deleted only if the manifest that this cluster committed is still in the store, or no other
-// manifest is.
+// The caller has shown that this cluster no longer needs the objects. But a clone of the cluster may be writing to the same folder,
+// and shares the older objects. When the clone commits a manifest, it deletes the one that it replaced. So objects are deleted only
+// if this cluster's committed manifest is still in the store, or if the store has no other manifest.
 
 import { assert } from '../../base/assert.ts'
 import { asLogId, asOffset, type LogId } from '../../base/brand.ts'
@@ -47,7 +46,7 @@ export class DeletionGuard {
   async #mayDelete(log: LogId, names: readonly string[]): Promise<boolean> {
     const { store, metadata } = this.#options
     const manifest = metadata.tiers.get(log)?.manifest
-    // Nothing was committed: these are failed uploads, or what a deleted topic left after its tier was dropped.
+    // Without a committed manifest, the objects are failed uploads or leftovers of a deleted topic, and may be deleted.
     if (manifest === undefined) return true
     if ((await objectProblem(store, { name: manifest })) === undefined) {
       if (metadata.hasTopic(tieredPartitionOf(log).topicId)) await this.#assertUnlisted(manifest, names)
@@ -59,7 +58,7 @@ export class DeletionGuard {
         'a deletion from tiered storage cannot be verified as safe without a controller',
       )
     }
-    // This cluster's own leader has replaced the manifest, so check again.
+    // The manifest was missing because this cluster's own leader replaced it, so check again with the new manifest.
     if (metadata.tiers.get(log)?.manifest !== manifest) return this.#mayDelete(log, names)
     for await (const objects of objectsOfPartition(store, log)) {
       const other = objects.find(({ name }) => isManifest(name))
@@ -84,7 +83,10 @@ export class DeletionGuard {
   }
 }
 
-/** A segment's name begins with its first offset, so one page at most is read. */
+/**
+ * Whether the manifest references this segment object. The name contains the segment's first offset, so at most one manifest page is
+ * read.
+ */
 async function listsSegment(list: TierList, name: string): Promise<boolean> {
   const [, offset] = /\/(\d{20})-/.exec(name) ?? []
   if (offset === undefined) return false

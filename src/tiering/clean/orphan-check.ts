@@ -16,7 +16,10 @@ import { type Bucket, findDeletedTopicFolders, objectsOfTopic, orphansOf } from 
 const PARTITIONS_AT_ONCE = 20
 const PAGE_MS_MAX = 2000
 const REPORTED_NAMES_MAX = 1000
-/** The cursor for the last phase, which scans deleted topics. It sorts after all partition ids, and prefixes an object name. */
+/**
+ * The cursor prefix for the last phase of a check, which scans deleted topics. It sorts after all partition ids, and may be followed
+ * by an object name.
+ */
 export const DELETED_TOPICS_CURSOR = '~'
 
 export interface FoundOrphans {
@@ -38,8 +41,8 @@ export interface OrphanCheckOptions {
   /** Only objects written before this time count as orphans. */
   readonly beforeMs?: number
   /**
-   * Keeps unknown topics that have a manifest: an operator may have accepted the loss of the newest metadata, leaving the only copy
-   * in the bucket. Uploads that race with a deletion are hardly ever that complete.
+   * If true, keeps the objects of an unknown topic that has a manifest. The topic may be unknown only because metadata was lost, in
+   * which case the bucket has the only copy. Leftover uploads of a deleted topic rarely include a manifest.
    */
   readonly sparesTopics?: boolean
 }
@@ -83,7 +86,7 @@ export class OrphanCheck {
       try {
         return await this.#ofState(log, state, options)
       } catch (error) {
-        // The partition's leader may have replaced the manifest, and deleted it.
+        // Retry if the manifest is missing because the partition's leader has replaced it in the meantime.
         const isGone = error instanceof ObjectStoreError && error.code === 'not-found'
         const isKnown = isGone && (await this.#metadata.catchUp())
         if (!isKnown || this.#metadata.tiers.get(log)?.manifest === state.manifest) throw error
@@ -91,7 +94,10 @@ export class OrphanCheck {
     }
   }
 
-  /** Scans one page of deleted topics. Skips those that still have tier states, which are about to be cleaned anyway. */
+  /**
+   * Scans one page of deleted topics for orphans. Skips topics that still have tier states, because the regular cleanup deletes their
+   * objects.
+   */
   async #ofGoneTopics(options: OrphanCheckOptions, after?: string): Promise<OrphanPage> {
     const { store } = this.#bucket
     const tiered = new Set<string>()

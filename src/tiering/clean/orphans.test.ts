@@ -114,7 +114,6 @@ test('objects of older epochs are orphans unless the committed manifest referenc
   const expected = [late.extras, late.records, lateManifest].toSorted()
   assert.deepEqual(found.objects.map(({ name }) => name).toSorted(), expected)
   assert.deepEqual([found.count, found.bytes], [3, 2 + store.objects.get(lateManifest)!.length])
-  // Uploads of this epoch and later ones may still be committed.
   const all = names()
   await check.ofPartition(LOG, { remove: true })
   assert.deepEqual(
@@ -133,7 +132,7 @@ test('a check continues with the manifest that replaced a deleted one', async ()
   new Leader(store, 1).segment(0)
   metadata.news = () => metadata.tiers.set(LOG, stateOf(manifest, 2))
   assert.equal((await check.ofPartition(LOG, { remove: false })).count, 2)
-  // If no manifest replaced it, the bucket has lost it. Orphans cannot be identified, so nothing is deleted.
+  // Now the manifest is missing without a replacement. Orphans cannot be identified, so nothing may be deleted.
   metadata.news = () => {}
   metadata.tiers.set(LOG, gone)
   await assert.rejects(check.ofPartition(LOG, { remove: true }), ObjectStoreError)

@@ -1,8 +1,7 @@
 // Finds orphans: objects that nothing references, because their leader failed before committing them or their topic was deleted
-// meanwhile. A bucket listing alone proves nothing. A partition's object is an orphan if it was written in an epoch older than the
-// committed one and the committed manifest does not reference it: older epochs are fenced from then on, and later manifests reference
-// no older object that this one does not. The rule therefore holds for every state that was ever committed, even if this node has not
-// seen the latest.
+// meanwhile. A partition's object is an orphan if it was written in an epoch older than the committed manifest's, and that manifest
+// does not reference it. Such an object can never be referenced again, because older epochs are fenced and later manifests derive
+// from the committed one. So the rule is safe even if this node's metadata is stale.
 
 import { asOffset, type LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
@@ -51,7 +50,10 @@ async function unreferenced(
   return [...objects.values()]
 }
 
-/** Yields every name that a manifest references, including through manifests set aside after data loss, which an operator may want back. */
+/**
+ * Yields every object name that a manifest references. Follows manifests that were set aside after data loss too, because an operator
+ * may want their records back.
+ */
 async function* referencedNames(
   lists: Bucket['lists'],
   name: string,
@@ -88,8 +90,8 @@ export interface DeletedTopicFolders {
 }
 
 /**
- * Returns topics that have a folder in the bucket after `after` but do not exist. A topic is created before any of its objects, so
- * one that this node does not know after catching up was deleted.
+ * Returns the ids of deleted topics that still have a folder in the bucket, starting after `after`. A topic is created before any of
+ * its objects, so a topic that up-to-date metadata does not know must have been deleted.
  */
 export async function findDeletedTopicFolders(
   store: Bucket['store'],

@@ -1,5 +1,6 @@
-// Tracks the log start offset that a majority of replicas holds. A leader advances its own first and may fail before the others learn
-// of it. The next leader then serves from the old offset, so those records must stay in the bucket until a majority has the new one.
+// Tracks the log start offset that a majority of replicas has persisted. A leader advances its own log start first, and may fail
+// before the followers learn of that. The next leader would then serve from the old offset, so records must stay in the bucket until
+// a majority has the new offset.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
@@ -9,12 +10,15 @@ export class CommittedLogStart {
   #asked = asOffset(0)
   #offset = asOffset(0)
 
-  /** An instance is valid while the replica leads in one epoch. */
+  /** Create a new instance for each leader epoch. */
   constructor(log: Pick<ReplicatedLog, 'advanceLogStart' | 'logStart'>) {
     this.#log = log
   }
 
-  /** The log start offset that a majority holds. Reading it starts the replication of a newer local one. */
+  /**
+   * The log start offset that a majority has persisted. As a side effect, starts replicating the local log start offset if that is
+   * newer.
+   */
   get offset(): Offset {
     const { logStart } = this.#log
     if (logStart > this.#asked) {

@@ -1,5 +1,5 @@
-// Whatever happens between any two steps, the committed manifest lists exactly the committed records from its start to its end, and
-// all objects that it names exist. In the end the bucket has every closed segment and nothing else. For a longer run:
+// Tests uploads under random faults. The committed manifest must always list exactly the committed records in its range, and all its
+// objects must exist. In the end the bucket must hold every closed segment and nothing else. For a longer run:
 // HISTORY_SEEDS=1000 HISTORY_FIRST_SEED=100 node --test src/tiering/copy/copying-history.test.ts
 
 import { test } from 'node:test'

@@ -255,7 +255,6 @@ test('if the metadata is rolled back to a deleted manifest, the newest one in th
   const { manifest } = node.register.inForce(node.groups[0]!.leader.id)!
   const later = manifest.replace(/.{16}(?=.json)/, '0123456789abcdef')
   const last = decodeManifest(objects.get(manifest)!, manifest)
-  // Retention had advanced as well.
   const [start, segments] = [asOffset(2), last.segments.slice(2)]
   objects.set(later, encodeManifest({ ...last, start, segments }))
   objects.set(later.replace('0123', '4567'), new Uint8Array(10))

@@ -35,7 +35,7 @@ export interface UploadablePartition {
   readonly topic: string
   readonly log: UploadableLog
   readonly transactions: LogTransactions
-  /** False with remote.log.copy.disable, in which case the existing tiered data is only maintained. */
+  /** False if remote.log.copy.disable is set. No new segments are uploaded then, but expired ones are still deleted. */
   readonly copies: boolean
 }
 
@@ -213,7 +213,7 @@ export class TierUploader {
     }
   }
 
-  /** Stops the partition's writer. A running writer stops by itself and is cleaned up then. */
+  /** Stops uploading for the partition. If its writer is running, `#run` cleans it up when it returns. */
   #leave(id: LogId, led: LedPartition): void {
     led.writer.stop()
     if (this.#led.get(id) === led) this.#led.delete(id)
@@ -293,7 +293,7 @@ export class TierUploader {
       this.#outage.failed()
       const message = 'uploads to tiered storage are failing; retrying'
       this.#quietLog.write('warn', 'store', message, fields)
-      // An outage is not the partition's fault, so it gets no backoff of its own.
+      // Skip the partition's own backoff if the whole store is unavailable, because `#outage` already delays all uploads.
       if (isAway) return
     }
     led.notBeforeMs = env.clock.monotonicMs() + outageBackoffMs(led.failures, this.#pace, env.random)

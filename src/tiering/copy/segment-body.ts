@@ -1,5 +1,5 @@
-// The upload body for a range of a log: exactly the bytes of its record batches, read piece by piece while they are sent. The first
-// pass also builds the indexes and the timestamps for the manifest.
+// The upload body for a range of a log: exactly the bytes of its record batches, read in chunks while they are sent. The first pass
+// also builds the indexes and finds the timestamps for the manifest.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { ByteRange, ObjectBody } from '../../objects/object-store.ts'
@@ -81,14 +81,14 @@ export class SegmentBody implements ObjectBody {
     return parts
   }
 
-  /** Reads the next piece, or goes back to the last known read position before `at`. */
+  /** Reads the next chunk of the log. After a seek, resumes instead from the last recorded read position at or before `at`. */
   async #readPiece(at: number): Promise<void> {
     const goesOn = { position: this.#piece.position + this.#piece.bytes, from: this.#piece.next }
     const known = this.#reads.findLast(({ position }) => position <= at)!
     const begin = goesOn.position <= at && goesOn.position >= known.position ? goesOn : known
     const { to } = this.#range
     const read = await this.#log.read({ from: begin.from, below: to, maxBytes: READ_BYTES })
-    // Bytes that are read again, after a checksum pass or for a retry, were already charged to the rate limit.
+    // Charge the rate limiter only for the first read of these bytes, not for a second read after a checksum pass or for a retry.
     await this.#pace(begin.position >= this.index.coveredTo ? read.bytes : 0)
     const end = begin.position + read.bytes
     if (read.bytes === 0 || end > this.bytes || (read.next === to) !== (end === this.bytes)) {

@@ -30,7 +30,7 @@ export interface LocalReplica {
 
 export interface SegmentRepairOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
-  /** Writes pass the fence, and are verified. */
+  /** The store, with writes checked against the bucket lease and verified by reading back. */
   readonly store: Pick<ObjectStore, 'get' | 'put'>
   readonly lists: Pick<TierLists, 'open'>
   readonly register: Pick<TierRegister, 'stateOf'>
@@ -57,8 +57,8 @@ export class SegmentRepair {
   }
 
   /**
-   * Checks, in the background, all of the partition's segments that are on this node's disk. A failed repair waits for the next
-   * request.
+   * Starts a background check of the partition's tiered segments that are still on this node's disk, and uploads damaged ones again.
+   * A failed repair is not retried until the next call.
    */
   request(log: LogId): void {
     const isIdle = this.#queue.size === 0
@@ -85,10 +85,10 @@ export class SegmentRepair {
     const { log } = replica
     const state = register.stateOf(log.id)
     if (state === undefined || !log.epochs.holds(state.end, log.logEnd.offset)) return
-    // Without the manifest, this may not be the cluster's bucket at all.
+    // Repair nothing if the manifest is missing too, because this node may be configured with the wrong bucket.
     if ((await objectProblem(store, { name: state.manifest })) !== undefined) return
     for await (const segment of (await lists.open(state.manifest)).from(firstOnDisk(log))) {
-      // Another leader's manifest may list other objects for these offsets.
+      // Stop if another leader has committed a manifest, because it may list different objects for these offsets.
       if (this.#isClosed || register.stateOf(log.id)?.epoch !== state.epoch) return
       if (segment.from < firstOnDisk(log) || segment.to > log.highWatermark) continue
       await this.#repair(replica, segment).catch((error: unknown) => {
@@ -105,7 +105,7 @@ export class SegmentRepair {
     )
     const extrasProblem = ofExtras ?? (await abortedListProblem(store, segment))
     const { from, to, bytes } = segment
-    // The body fails before its last byte unless the local batches have exactly the offsets and size in the manifest.
+    // Reading this body throws unless the local batches have exactly the offsets and size in the manifest, so wrong data is never uploaded.
     const body = new SegmentBody(replica.log, { from, readFrom: from, to, bytes }, async (read) => {
       await pace(read)
       if (this.#isClosed) throw new RepairEnded()
@@ -115,7 +115,7 @@ export class SegmentRepair {
       this.#repaired(replica, segment.records, ofRecords)
     }
     if (extrasProblem === undefined) return
-    // Reading the records builds their indexes.
+    // Read the rest of the records, because that builds the indexes to upload.
     for (let at = body.index.coveredTo; at < bytes; at += BODY_READ_BYTES_MAX) {
       await body.read({ from: at, to: Math.min(at + BODY_READ_BYTES_MAX, bytes) })
     }
@@ -161,8 +161,8 @@ async function abortedListProblem(
 }
 
 /**
- * Rebuilds a segment's extras without the producer snapshot, which is optional and which this replica may no longer have. Throws
- * LogChanged, StoreError.
+ * Rebuilds a segment's extras object (its indexes). Omits the optional producer snapshot, which this replica may no longer have.
+ * Throws LogChanged or StoreError.
  */
 async function extrasOf(
   { log, transactions }: LocalReplica,

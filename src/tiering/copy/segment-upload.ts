@@ -27,13 +27,16 @@ export interface LogTransactions {
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]>
 }
 
-/** Readers fetch a segment's extras whole, so a segment with more abort markers is uploaded in several parts. */
+/**
+ * The most abort markers in one tiered segment. Readers download a segment's whole transaction index, so a segment with more is
+ * uploaded in several parts.
+ */
 const ABORT_MARKERS_MAX = 100_000
 
 export interface SegmentUploadOptions {
   readonly log: Pick<ReplicatedLog, 'id' | 'read' | 'snapshots'>
   readonly transactions: LogTransactions
-  /** For tests. */
+  /** Overrides `ABORT_MARKERS_MAX` in tests. */
   readonly abortMarkersMax?: number
   readonly store: Pick<ObjectStore, 'put'>
   readonly names: Pick<TierObjectNamer, 'segment'>
@@ -45,14 +48,14 @@ export interface SegmentUploadOptions {
 
 export class SegmentUpload {
   readonly #options: SegmentUploadOptions
-  /** Set once a read has disagreed with the log's segment sizes. Every range is then measured before its upload. */
+  /** True once a segment's recorded size has proved wrong. From then on, every range is read once to measure it before it is uploaded. */
   #measuresAll = false
 
   constructor(options: SegmentUploadOptions) {
     this.#options = options
   }
 
-  /** Fails with StoreError, ObjectStoreError, LogChanged, and as `pace` does. */
+  /** Uploads the part and returns its manifest entry. Fails with StoreError, ObjectStoreError, LogChanged, or whatever `pace` throws. */
   async run(part: SegmentPartToUpload): Promise<TieredSegment> {
     try {
       const { to, aborted } = await this.#abortedIn(part)
@@ -71,7 +74,8 @@ export class SegmentUpload {
   async #abortedIn({ from, of }: SegmentPartToUpload) {
     const { log, transactions, abortMarkersMax = ABORT_MARKERS_MAX } = this.#options
     const all = await transactions.abortedIn(from, of.endOffset)
-    // The list is final only if every transaction that began before the segment's end has a committed marker.
+    // Require the last stable offset to have passed the segment. Otherwise an open transaction could still abort and would be missing
+    // from the list.
     if ((transactions.lastStableOffset ?? -1) < of.endOffset) {
       throw new LogChanged(`${log.id}: the last stable offset is below ${of.endOffset}`)
     }

@@ -82,7 +82,10 @@ export class TierWriter {
   #copied: readonly TieredSegment[] = []
   /** The first readable offset of the first segment in `#copied`. */
   #copiedFrom = asOffset(0)
-  /** Caches that no segment was ready at the last stable offset `upTo`. It expires, because a log may roll a segment without an append. */
+  /**
+   * Remembers that no segment was ready to upload at the last stable offset `upTo`. The entry expires, because a segment can also
+   * roll without an append.
+   */
   #idle = NOT_IDLE
   #isOver = false
 
@@ -112,7 +115,8 @@ export class TierWriter {
     const { log, epoch } = this.#options
     const { role } = log
     if (this.#isOver || role.kind !== 'leader' || role.epoch !== epoch) return false
-    // A tier state from a later epoch means this leader is deposed. Records in it that this log lacks are not data loss.
+    // Treat this leader as deposed if the tier state is from a later epoch, so that the new leader's uploads are not mistaken for
+    // lost records.
     return role.established && (this.#state()?.epoch ?? epoch) <= epoch
   }
 
@@ -132,7 +136,7 @@ export class TierWriter {
     return copies && (this.#copied.length > 0 || this.#hasNext())
   }
 
-  /** Whether a segment is ready for upload. Most of ten thousand partitions are idle, so their segments are checked only occasionally. */
+  /** Whether a segment is ready for upload. A negative result is cached, because a node may lead thousands of idle partitions. */
   #hasNext(): boolean {
     const { clock } = this.#options.env
     const stable = this.#options.transactions.lastStableOffset
@@ -140,7 +144,7 @@ export class TierWriter {
     const { upTo, untilMs } = this.#idle
     if (stable === upTo && clock.monotonicMs() < untilMs) return false
     if (this.#next() !== undefined) return true
-    // A segment may be rolled by time, without a new record. The longer the partition is idle, the less often that is checked.
+    // Check again later, because a segment can roll by time without a new record. The longer the partition is idle, the longer the delay.
     const nowMs = clock.monotonicMs()
     const sinceMs = stable === upTo ? this.#idle.sinceMs : nowMs
     const restMs = Math.min((nowMs - sinceMs) / 2, this.#options.times.restMs)
@@ -205,7 +209,7 @@ export class TierWriter {
     this.#isOver = true
   }
 
-  /** Must not be called during `run`. Deletes uncommitted objects once they can no longer be committed. */
+  /** Ends the writer, and schedules its uncommitted objects for deletion. Must not be called during `run`. */
   end(): void {
     this.#isOver = true
     this.#manifests.abandon()
@@ -232,7 +236,10 @@ export class TierWriter {
     }
   }
 
-  /** Whether the log contains the tier's end position. Trivially true once the log start offset has passed it. */
+  /**
+   * Whether the log still contains the position at which the tiered data ends. Also true once the log start offset has passed that
+   * position.
+   */
   #holds({ end }: Pick<Manifest, 'end'>): boolean {
     const { log } = this.#options
     return end.offset < log.logStart || log.epochs.holds(end, log.logEnd.offset)
@@ -263,8 +270,8 @@ export class TierWriter {
   }
 
   /**
-   * Advances the log start offset to the adopted manifest's start. A majority had deleted the records below it, and this replica lost
-   * that fact with the others.
+   * Advances the log start offset to the start of a recovered manifest. The records below were deleted earlier, but the accepted data
+   * loss rolled the log start offset back.
    */
   async #followStart({ start }: Manifest): Promise<void> {
     const { log } = this.#options
@@ -303,7 +310,7 @@ export class TierWriter {
     const isFirst = this.#copied.length === 0 && (tier === undefined || tier.segments === 0)
     const end = this.#copied.at(-1)?.to ?? tier?.end.offset ?? 0
     const from = asOffset(isFirst ? Math.max(begin, end) : end)
-    // If `from` is below the log start offset, all tiered segments have expired and must be dropped first.
+    // Upload nothing if `from` is below the log start offset, because all tiered segments have then expired and must be dropped first.
     if (from < logStart || from >= stable) return undefined
     const of = log
       .segments()
@@ -333,7 +340,10 @@ export class TierWriter {
     return this.#commitManifest(inForce, next)
   }
 
-  /** Returns the manifest to extend. A tier without segments restarts wherever the first uploaded segment starts. */
+  /**
+   * Returns the manifest to add the uploaded segments to. If the current one has no segments, returns an empty manifest that starts
+   * at the first uploaded segment.
+   */
   #baseOf(inForce: CommittedManifest | undefined, log: TieredLogView): Manifest {
     const manifest = inForce?.list.manifest
     if (manifest !== undefined && manifest.pages.length + manifest.segments.length > 0) {
@@ -344,7 +354,7 @@ export class TierWriter {
     return { ...emptyManifest(this.#names, log, start), garbage, setAside }
   }
 
-  /** Truncates the tier after the log has lost records that are in the bucket, since other records may reuse their offsets. */
+  /** Removes records from the manifest that the log has lost, because new records may reuse their offsets. */
   async #cut(inForce: CommittedManifest): Promise<boolean> {
     const { name, list } = inForce
     this.#dropCopied()
@@ -366,7 +376,8 @@ export class TierWriter {
     draft: Manifest,
     lost?: LostRecords,
   ): Promise<boolean> {
-    // A manifest gives up only offsets below the log start that a majority holds. What `#cut` leaves out is set aside, not replaced.
+    // Assert that the new manifest drops only records below the log start offset that a majority has persisted. `#cut` skips this
+    // check, because it keeps the old manifest for the operator.
     const before = replaced?.list.manifest
     if (before !== undefined && before.pages.length + before.segments.length > 0) {
       const keptFrom = Math.max(before.start, this.#heldStart.offset)
@@ -374,7 +385,7 @@ export class TierWriter {
       assert(draft.end.offset >= before.end.offset, () => `${this.name}: the tier would end earlier`)
     }
     await this.#manifests.write(draft, { replaced, lost, copied: this.#copied })
-    // From here on the pending change owns the uploaded segments.
+    // The pending manifest change now tracks the uploaded segments, and deletes them if it fails.
     this.#copied = []
     await this.#manifests.settle()
     this.#idle = NOT_IDLE

@@ -3,8 +3,8 @@
 import { type Clock, type Timer, TIMER_MS_MAX, type Timers } from '../../env/env.ts'
 
 /**
- * The pause before each piece while producers are waiting. Uploads never slow down further, because the disk would fill up and block
- * producers for good.
+ * The pause after each read while producers are waiting. It is short, because uploads that fall behind would fill the disk and block
+ * producers entirely.
  */
 const BUSY_PAUSE_MS = 25
 

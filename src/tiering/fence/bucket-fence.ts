@@ -1,12 +1,13 @@
-// Keeps a copy of a cluster from writing to, or deleting from, the original's folder in the bucket (decision 0031). The cluster renews a
-// lease: it commits a new generation with a random id, then writes a marker of that name to the bucket. Each node is in one state:
+// Keeps a clone of a cluster from writing to, or deleting from, the original's folder in the bucket (decision 0031). The cluster
+// renews a lease: it commits a new generation with a random id, then writes a marker object of that name to the bucket. Each node is
+// in one of three states:
 //
 //   fenced   the newest marker is unknown to up-to-date metadata, or the cluster runs on copied data directories
-//   waiting  the process is new and has not seen its own cluster renew: if it is a copy, the original's next renewal will fence it
-//   open     it may write and delete
+//   waiting  a new process has not yet seen its cluster renew; a clone is fenced by the original's next renewal
+//   open     the node may write and delete
 //
-// No state is stored: each check derives it from the bucket and the metadata. Timing decides only how long a node waits, never that a
-// marker is foreign.
+// The state is not stored: each check derives it from the bucket and the metadata. Timing only determines how long a node waits,
+// never whether a marker belongs to another cluster.
 
 import type { BucketLease, BucketLeaseChange } from '../../base/bucket-lease.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
@@ -54,7 +55,10 @@ export interface BucketFenceOptions {
   readonly renewMs: number
 }
 
-/** A running cluster renews within two intervals, even if the node that renewed last has just died. */
+/**
+ * How many renewal intervals a new process waits before it takes over the lease. A running cluster renews within two, even if the
+ * node that renewed last has just died.
+ */
 const TAKEOVER_INTERVALS = 2.5
 /** How many times per renewal interval a waiting operation polls the status. */
 const POLLS_PER_INTERVAL = 15
@@ -83,7 +87,7 @@ export class BucketFence {
   #status: FenceStatus = OPEN
   /** When the check that produced `#status` began, and the generation that it saw. */
   #checked: { readonly atMs: number; readonly generation: number } | undefined
-  /** The lease generation at this process's first check. A later generation proves that the cluster holds the lease. */
+  /** The time and lease generation of this process's first check. Seeing a later generation proves that this cluster holds the lease. */
   #first: { readonly atMs: number; readonly generation: number } | undefined
   /** The generation at the end of the previous tick. If it is unchanged at the next tick, no other node is renewing. */
   #tickGeneration = 0
@@ -125,8 +129,8 @@ export class BucketFence {
   }
 
   /**
-   * Resolves when the operation may go to the store, which takes a while after a restart of the whole cluster. A deletion is admitted
-   * only by a check that began after this call. Throws ObjectStoreError, with code `refused` if the node is fenced.
+   * Resolves once the lease allows the operation, which can take a while after a restart of the whole cluster. A deletion always
+   * waits for a fresh check of the lease. Throws ObjectStoreError, with code `refused` if the node is fenced.
    */
   async admit(operation: 'write' | 'delete'): Promise<void> {
     this.#isNeeded = true
@@ -140,7 +144,10 @@ export class BucketFence {
     }
   }
 
-  /** For writes that need no lease of their own. Waits until it is known whether this node is fenced. Fails with ObjectStoreError. */
+  /**
+   * Waits until the fence state is known, and returns false if this node is fenced. Unlike `admit`, does not make the cluster acquire
+   * a lease. Fails with ObjectStoreError.
+   */
   async mayWrite(): Promise<boolean> {
     for (;;) {
       this.#requireRunning()
@@ -220,7 +227,10 @@ export class BucketFence {
     this.#tickGeneration = this.#generation
   }
 
-  /** Marks the data directory early. Otherwise a copy made before the first lease could take that lease and fence the original. */
+  /**
+   * Marks the data directory as the original even before a lease is needed. Otherwise a copy made before the first lease could take
+   * the lease and fence the original.
+   */
   async #markOriginal(): Promise<void> {
     const { mark, metadata } = this.#options
     if (this.#isClosed || !metadata.supportsLease) return
@@ -259,8 +269,8 @@ export class BucketFence {
       if (!metadata.supportsLease || !this.#wantsLease) return conclude(OPEN)
       if (generation > first.generation) {
         await this.#onDisk(() => mark.adopt())
-        // If the bucket shows a renewal that this process has seen, the lease holds without another write. That matters for a full
-        // store, which accepts no writes until deletions free it.
+        // A marker written since this process's first check proves the lease without a further write. That lets deletions proceed on
+        // a full store, which rejects all writes.
         const isHeld = newestGeneration(markers) > first.generation
         if (isHeld && (hasWriteFailed || !renews)) return conclude(OPEN)
         try {
@@ -270,20 +280,20 @@ export class BucketFence {
         } catch (error) {
           if (!(error instanceof ObjectStoreError) || !isHeld || this.#isClosed) throw error
           this.#quietLog.warn('the bucket lease could not be renewed; retrying', { error: error.message })
-          // The write may have taken long, so the next attempt lists again.
+          // List the markers again before concluding, because the failed write may have taken a long time.
           hasWriteFailed = true
           continue
         }
       }
       const waited = (atMs - first.atMs) / (TAKEOVER_INTERVALS * renewMs)
       if (await this.#onDisk(() => mark.isCopy())) {
-        // A node whose directory is not a copy may still renew, after its own wait.
+        // In a multi-node cluster, wait longer before fencing, because another node may have an original directory and renew the lease.
         if (metadata.nodeCount > 1 && waited < 2) return conclude(WAITING)
         const cause = 'This cluster was started from copies of its data directories.'
         return conclude({ state: 'fenced', reason: `${cause} ${REMEDY}` })
       }
       if (lease !== undefined && waited < 1) return conclude(WAITING)
-      // The next attempt lists again: of two copies that take over at once, at least one sees the other's marker.
+      // Take the lease, then list the markers again. If two clones do this at once, at least one sees the other's marker.
       if (!(await this.#renew(lease, markers))) await this.#catchUp()
     }
     throw unavailable('the bucket lease could not be renewed in the metadata')
@@ -294,15 +304,17 @@ export class BucketFence {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const before = this.#generation
       const markers = await listMarkers(store)
-      // A marker is committed before it is written, so metadata that is caught up after the listing knows all of this cluster's markers.
+      // Catch up on the metadata before treating a marker as another cluster's. Markers are committed before they are written, so
+      // current metadata knows all of this cluster's markers.
       if (foreignMarker(markers, metadata.lease) !== undefined) await this.#catchUp()
       this.#requireRunning()
       const { lease } = metadata
       const foreign = foreignMarker(markers, lease)
       if (foreign === undefined) return { markers, lease, foreign }
-      // The listing may be so old that the lease has forgotten its marker.
+      // List again if the lease was renewed meanwhile, because the listing may show a marker of this cluster that the lease no longer
+      // remembers.
       if (before !== this.#generation) continue
-      // A store whose listings lag may show such a marker too, long after it was deleted.
+      // Confirm by reading that an older marker still exists, because some stores keep listing objects long after their deletion.
       const isOlder = foreign.generation < before
       if (isOlder && (await objectProblem(store, foreign)) !== undefined) continue
       return { markers, lease, foreign }
@@ -310,7 +322,7 @@ export class BucketFence {
     throw unavailable('the bucket lease could not be read: every listing of the bucket was out of date')
   }
 
-  /** Returns false if another node renewed first, or the outcome is unknown. */
+  /** Commits the next lease generation and writes its marker. Returns false if another node renewed first, or the outcome is unknown. */
   async #renew(lease: BucketLease | undefined, listed: readonly LeaseMarker[]): Promise<boolean> {
     // Publish the current marker first, so that failed writes never leave the bucket more than one generation behind.
     const markers = await this.#publish(lease, listed)
@@ -336,7 +348,10 @@ export class BucketFence {
     throw unavailable('the bucket lease cannot be checked without a controller')
   }
 
-  /** A full disk must not stop the uploads that free it: the mark is written at a later check. */
+  /**
+   * Runs a disk operation, ignoring a full disk so that the uploads that free it can continue. The directory is then marked at a
+   * later check.
+   */
   async #onDisk<T>(act: () => Promise<T>): Promise<T | undefined> {
     try {
       return await act()

@@ -17,13 +17,13 @@ export class DirectoryMark {
     this.#directory = directory
   }
 
-  /** Fails with DiskError. */
+  /** Whether the data directory is a file-level copy. Fails with DiskError. */
   async isCopy(): Promise<boolean> {
     this.#state ??= await this.#read()
     return this.#state === 'copied'
   }
 
-  /** Marks this directory as one of the lease holder's. Fails with DiskError. */
+  /** Marks this directory as an original rather than a copy. Fails with DiskError. */
   async adopt(): Promise<void> {
     this.#state ??= await this.#read()
     if (this.#state === 'own') return

@@ -19,7 +19,7 @@ export interface LeaseMarker {
   readonly id: string
 }
 
-/** Fails with ObjectStoreError. */
+/** Lists the lease markers in the bucket. Fails with ObjectStoreError. */
 export async function listMarkers(store: LeaseMarkerStore): Promise<readonly LeaseMarker[]> {
   const markers: LeaseMarker[] = []
   let after: string | undefined
@@ -37,7 +37,7 @@ export async function listMarkers(store: LeaseMarkerStore): Promise<readonly Lea
 export const newestGeneration = (markers: readonly LeaseMarker[]): number =>
   markers.reduce((newest, { generation }) => Math.max(newest, generation), 0)
 
-/** Returns a marker of the newest generation that this cluster's lease did not write. Older markers are superseded, whoever wrote them. */
+/** Returns a marker of the newest generation that another cluster wrote, if there is one. Markers of older generations are ignored. */
 export function foreignMarker(
   markers: readonly LeaseMarker[],
   lease: BucketLease | undefined,
@@ -48,8 +48,8 @@ export function foreignMarker(
 }
 
 /**
- * Writes the lease's marker unless `listed` has it, and only then deletes the older ones: the folder is never without a marker. Returns
- * what is left of `listed`, with the lease's marker. Fails with ObjectStoreError.
+ * Writes the lease's marker unless `listed` has it, then deletes the older markers, so that the folder is never empty. Returns the
+ * markers that remain. Fails with ObjectStoreError.
  */
 export async function publishMarker(
   store: LeaseMarkerStore,
@@ -66,7 +66,7 @@ export async function publishMarker(
     if (others.length > 0) await store.delete(others.map((marker) => marker.name))
     return [own]
   } catch (error) {
-    // The credentials may lack the permission to delete, which the store check reports. Superseded markers are harmless.
+    // Ignore a refused deletion, because old markers are harmless and the store check already reports missing permissions.
     if (error instanceof ObjectStoreError && error.code === 'refused') return [...others, own]
     throw error
   }

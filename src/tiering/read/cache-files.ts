@@ -22,7 +22,7 @@ interface CacheFile {
   readonly bytes: number
 }
 
-/** Four times the free space that the log storage reserves. */
+/** The default free space to leave. Four times what log storage reserves, so that the cache gives way first. */
 const FREE_BYTES_MIN = 1024 ** 3
 /** How often the free disk space is checked while the cache has files. */
 const FREE_SPACE_CHECK_MS = 2_000
@@ -74,7 +74,7 @@ export class CacheFiles {
     return this.#files.has(key)
   }
 
-  /** Whether a write would be accepted now. A cache need not keep everything, and one write at a time limits its disk load. */
+  /** Whether a write would be accepted now. Only one write runs at a time, which limits the cache's disk load. */
   get acceptsWrites(): boolean {
     return !this.#isBusy && !this.#closed
   }
@@ -126,7 +126,7 @@ export class CacheFiles {
     return undefined
   }
 
-  /** Never rejects. */
+  /** Deletes the entry, if it exists. Never rejects. */
   async remove(key: string): Promise<void> {
     const found = this.#files.get(key)
     if (found === undefined) return

@@ -142,7 +142,7 @@ test('awaited reads take priority over read-ahead, which leaves memory for other
   await world.settle(world.read('now', 'b'))
   assert.deepEqual(world.asked().slice(0, 2), ['ahead0', 'now'])
   await world.pass(2000)
-  // Read-ahead stops at half of the memory until a reader consumes it.
+  // Read-ahead stops once unread parts fill half of the cache's memory.
   assert.equal(world.asked().length, 5)
   await world.settle(world.read('ahead0', 'a'))
   await world.pass(1000)
@@ -150,7 +150,7 @@ test('awaited reads take priority over read-ahead, which leaves memory for other
   // A queued read-ahead starts at once when a reader needs it.
   await world.settle(world.read('ahead15', 'a'))
   assert.equal(world.asked().at(-1), 'ahead15')
-  // If no reader consumes it, other read-ahead may proceed after a while.
+  // After five seconds, unread parts no longer block further read-ahead.
   await world.pass(5000)
   cache.readAhead(world.part('later'), 'b')
   await world.pass(5000)

@@ -50,12 +50,12 @@ interface PendingPart {
 }
 
 /**
- * The rate limit for saving fully read parts to disk. They may never be needed again, and a busy disk delays producers, so only some
- * parts of a faster stream are kept.
+ * The rate limit for saving fully read parts to the disk cache. They may never be needed again, and a busy disk delays producers, so
+ * parts beyond this rate are dropped.
  */
 const SPENT_BYTES_PER_MS = 32 * 1024
 
-/** After this long, an unused read-ahead part stops counting as unread: its reader has stopped, or is slow enough to read from disk. */
+/** After this long, an unused read-ahead part no longer counts towards the read-ahead limit, because its reader has stopped or is slow. */
 const UNREAD_MS_MAX = 5_000
 
 export class ObjectCache {
@@ -253,7 +253,10 @@ export class ObjectCache {
     }
   }
 
-  /** In-flight parts and unused read-ahead may each take half of the memory, so that neither evicts the parts being read. */
+  /**
+   * Whether there is memory for `bytes` more, evicting parts if necessary. Requests in flight and unused read-ahead may each take
+   * half of the memory.
+   */
   #hasRoom(bytes: number, isAwaited: boolean): boolean {
     const { memoryBytesMax } = this.#options
     const half = memoryBytesMax / 2
@@ -306,7 +309,8 @@ export class ObjectCache {
         const isSpent = all === this.#spent
         const mayBeSaved = files.acceptsWrites && !files.has(key) && (!isSpent || nowMs >= this.#spentFromMs)
         if (mayBeSaved) this.#save(key, kept)
-        // A part that is not fully read stays in memory until the disk can take it, to avoid fetching it again.
+        // Drop the part only if it is fully read, already on disk, or cannot be saved. Otherwise it waits in memory for the disk, to
+        // avoid a second fetch.
         else if (isSpent || files.has(key) || !files.isWorking) this.#drop(key, kept)
       }
     }
@@ -333,8 +337,8 @@ export class ObjectCache {
 }
 
 /**
- * Releases the buffer at once, because at several MB each a gigabyte could pile up before the garbage collector runs. A view of part
- * of a buffer is left to the collector.
+ * Frees the buffer at once, because at several MB each, a gigabyte could pile up before the garbage collector runs. A view into a
+ * larger buffer is left to the collector.
  */
 function free({ buffer, byteLength }: Uint8Array): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === byteLength) buffer.transfer(0)

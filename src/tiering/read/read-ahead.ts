@@ -15,7 +15,7 @@ export interface ReadAheadRequest {
   readonly next: (segment: TieredSegment) => Promise<TieredSegment | undefined>
 }
 
-/** Rejects if the next segment cannot be found. */
+/** Starts fetching the parts after the reader's position. Rejects if the next segment cannot be found. */
 export async function readAhead(cache: ObjectCache, ahead: ReadAheadRequest): Promise<void> {
   const { partBytes, caller } = ahead
   let segment: TieredSegment | undefined = ahead.segment

@@ -20,8 +20,8 @@ interface KeptIndex {
 }
 
 /**
- * The indexes of one tiered segment. Unlike a local index after a power loss, they are either complete or fail their checksum. So
- * every entry is trusted, even if timestamps do not increase.
+ * The indexes of one tiered segment. A checksum guarantees that they are complete, unlike a local index after a power loss, so every
+ * entry is trusted even if timestamps do not increase.
  */
 export class TieredIndex {
   readonly #base: Offset
@@ -57,7 +57,7 @@ export class TieredIndex {
     return i < 0 ? { position: 0 } : this.#startAt(int32At(times, i * TIME_ENTRY_BYTES + 8))
   }
 
-  /** Entries name the last offset of a batch, and the batch's position. */
+  /** Finds the scan start for a relative offset. Each index entry holds a batch's last offset and its byte position. */
   #startAt(relative: number): ScanStart {
     const offsets = this.#offsets
     const i = entriesBefore(offsets, OFFSET_ENTRY_BYTES, (at) => int32At(offsets, at) <= relative) - 1
@@ -82,7 +82,7 @@ export class TieredIndexes {
     this.#cache = cache
   }
 
-  /** Fails with ObjectStoreError. */
+  /** Returns the segment's indexes, from the cache or the bucket. Fails with ObjectStoreError. */
   async of(segment: TieredSegment, caller: string): Promise<TieredIndex> {
     const { extras } = segment
     const known = this.#kept.get(extras)

@@ -18,16 +18,19 @@ export interface TierReadPosition {
   readonly before: Offset | undefined
 }
 
-/** Each reader has two positions. */
+/** The most positions remembered per partition. Each reader uses two, its current and its previous one. */
 const PLACES_MAX = 64
 /** The most parts to read ahead. The cache's memory may limit it further. */
 const AHEAD_MAX = 16
 
 export class TierReadPositions {
   readonly #log: LogId
-  /** Keyed by the next offset to read, oldest first. A reader's previous position is kept, because another may follow right behind it. */
+  /**
+   * Keyed by the next offset to read, oldest first. A reader's previous position is kept too, because another reader may be right
+   * behind it.
+   */
   #places = new Map<Offset, TierReadPosition>()
-  /** The tier epoch of the positions. They are invalid under another leader's manifest. */
+  /** The leader epoch of the manifest that the positions refer to. Another leader's manifest invalidates them. */
   #epoch = -1
   #readers = 0
 
@@ -49,8 +52,8 @@ export class TierReadPositions {
   }
 
   /**
-   * Records where a read ended, and returns how many parts to read ahead. The count doubles when the reader had to wait and shrinks
-   * slowly otherwise, so it settles at about what the store needs to keep up.
+   * Records where a read ended, and returns how many parts to read ahead. That count doubles when the reader had to wait and shrinks
+   * slowly otherwise, so it settles where it just hides the store's latency.
    */
   recordRead(read: {
     readonly from: Offset

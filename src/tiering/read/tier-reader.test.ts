@@ -120,7 +120,6 @@ test('a lookup by offset or time deep in a segment fetches only its index and th
   world.log.copy()
   const read = (from: number) =>
     world.do(Promise.resolve(world.older.read({ from: asOffset(from), below: END, maxBytes: 1 })))
-  // If all timestamps are equal, the time index has one entry.
   assert.equal((await read(800)).next, 801)
   assert.ok(world.requests <= 5, `${world.requests} requests`)
   assert.equal(await world.do(world.older.seekTimestamp(50, END)), 950)
@@ -203,14 +202,13 @@ test('records of a lost history are not returned, although their objects exist',
     (await world.do(Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 })))).next,
     33,
   )
-  // A new leader wrote other records from the end of the first segment on, and the metadata still names the old manifest.
+  // A new leader has overwritten the log from offset 30 on, while the metadata still names the old manifest.
   log.epochs.truncate({ epoch: log.epochs.last, offset: asOffset(30) })
   log.batches.splice(10)
   log.elect()
   for (let i = 0; i < 10; i++) log.append(plan({ valueBytes: 299 }))
   const read = () => world.do(Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 << 20 })))
   await assert.rejects(read(), { code: 'corrupt' })
-  // The manifest is truncated, and uploads continue.
   log.decide(log.segments.slice(0, 1))
   await assert.rejects(read(), (error) => error instanceof StoreError && error.code === 'offset-out-of-range')
   log.copy()
@@ -272,7 +270,7 @@ test('a partition without a tier state has no tiered records', async () => {
   })
 })
 
-/** The bucket has thirty records, of which the log has lost the last fifteen. */
+/** Sets up a bucket with thirty records, of which the log has since lost the last fifteen. */
 function halfLost() {
   const world = filled(1)
   const { log } = world
@@ -291,7 +289,7 @@ test('records that the log lost are neither read nor found, although their objec
   for (const maxBytes of [1, 2500, 100_000]) {
     assert.deepEqual(await readAll(world, maxBytes), everything(world))
   }
-  // Among the lost records, the first with this timestamp was at offset 18.
+  // A lost record at offset 18 has this timestamp too, and must be skipped.
   assert.equal(await world.do(world.older.seekTimestamp(1006, END)), 21)
 })
 

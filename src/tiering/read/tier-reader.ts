@@ -56,7 +56,7 @@ interface Reading {
   segment?: TieredSegment
 }
 
-/** A read is retried because the tier state may have changed meanwhile, or the bytes were corrupted in transit. */
+/** The number of attempts per read. A retry helps if the manifest was replaced meanwhile, or the bytes were corrupted in transit. */
 const TRIES = 3
 const START: ScanStart = { position: 0 }
 /** An offset above every log's end. */
@@ -83,7 +83,7 @@ export class TierReader implements RemoteLog {
     const { state } = this
     if (state === undefined || this.#shared.isFenced()) return from
     const { upTo, failure, isDamaged } = await verifyRange(this.#shared, state, { from, to })
-    // Another leader's manifest may list other objects for these offsets.
+    // Discard the result if this node was fenced meanwhile, or if another leader committed a manifest, which may list different objects.
     if (this.state?.epoch !== state.epoch || this.#shared.isFenced()) return from
     if (failure !== undefined && this.state === state) {
       const message = 'local segments are kept: their copy in the object store cannot be verified'
@@ -104,7 +104,7 @@ export class TierReader implements RemoteLog {
         ? undefined
         : await this.#withRetries((state, reading) => this.#abortedIn(state, { from, to }, reading))
     if (aborted !== undefined) return aborted
-    // Not `offset-out-of-range`, which makes consumers reset their position.
+    // Use `not-local` rather than `offset-out-of-range`, which would make consumers reset their position.
     const message = `${this.#log.id} does not have offsets ${from} to ${to - 1} in the object store`
     throw new StoreError('not-local', message)
   }
@@ -197,7 +197,7 @@ export class TierReader implements RemoteLog {
     const segment = place.segment ?? (await this.#segmentAt(state, from))
     reading.segment = segment
     const object = this.#open(segment, place.reader)
-    // Batches that the object has beyond the segment's end were lost, and must not be returned.
+    // Stop at the segment's end offset, because after data loss the object may contain further batches that are no longer in the log.
     const below = asOffset(Math.min(request.below, segment.to, state.end.offset))
     try {
       const { read, hint } = await readBatches(
@@ -222,7 +222,10 @@ export class TierReader implements RemoteLog {
     }
   }
 
-  /** Returns undefined if the manifest does not cover the whole range, since an empty list would expose aborted records. */
+  /**
+   * Returns the aborted transactions in the range. Returns undefined if the manifest does not cover the whole range, because an
+   * incomplete list would expose aborted records.
+   */
   async #abortedIn(
     state: TierState,
     { from, to }: { readonly from: Offset; readonly to: Offset },
@@ -259,7 +262,7 @@ export class TierReader implements RemoteLog {
     return (await this.#shared.indexes.of(segment, this.#log.id)).lookup(from)
   }
 
-  /** Whether the segment is a single part. That must be fetched whole anyway, so its index is not needed. */
+  /** Whether the segment fits in one cache part. Such a segment is fetched whole anyway, so its index is not needed. */
   #isSmall({ bytes }: TieredSegment): boolean {
     return bytes < 1.5 * this.#shared.partBytes
   }
@@ -295,14 +298,15 @@ export class TierReader implements RemoteLog {
   async #segmentAt(state: TierState, offset: Offset): Promise<TieredSegment> {
     const segment = await (await this.#listFor(state, offset)).holding(offset)
     if (segment !== undefined) return segment
-    // The metadata and its manifest disagree, which a reader must not mistake for the end of the log.
+    // The metadata covers this offset but the manifest does not. Report corruption, so that the reader does not take it for the end
+    // of the log.
     throw new ObjectStoreError('corrupt', `${state.manifest} lists no segment with offset ${offset}`)
   }
 
   /**
-   * Returns the committed manifest's list, or an earlier one of the same leader that also covers the offset. Within an epoch a leader
-   * only appends and drops from the start, so readers need not refetch the manifest for every new segment. An earlier manifest whose
-   * end the log does not contain lists lost records, and is not used.
+   * Returns a segment list that covers the offset. Reuses the last manifest opened in the same leader epoch if possible, because
+   * within an epoch segments are only appended or expired. That manifest is not reused if it lists records that the log has since
+   * lost.
    */
   #listFor(state: TierState, offset: Offset): Promise<TierList> {
     let known = this.#known
@@ -321,8 +325,8 @@ export class TierReader implements RemoteLog {
   }
 
   /**
-   * Compares each batch's leader epoch, which its CRC does not cover, with the log's. Records that were lost and rewritten at the
-   * same offsets have another epoch.
+   * Checks each batch's leader epoch against the log's epoch history. This detects uploaded records that the log has since lost and
+   * replaced, and corruption of that field, which the CRC does not cover.
    */
   #checkEpochs({ chunks }: StoredBytes): void {
     const epochs = this.#log.epochs()

@@ -19,7 +19,10 @@ export interface TierReadServiceOptions {
   readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log'>
   readonly store: Pick<ObjectStore, 'get'>
   readonly lists: Pick<TierLists, 'open'>
-  /** While the node is fenced, no local segment is deleted, because the lease holder may delete any object. */
+  /**
+   * Whether another cluster may hold the bucket lease. No local segment is deleted then, because that cluster could delete the
+   * uploaded copy.
+   */
   readonly isFenced: () => boolean
   /** The node's data directory, open and locked. */
   readonly directory: string
@@ -40,7 +43,7 @@ const CACHE_FOLDER = 'object-cache'
 export class TierReadService {
   readonly #shared: TierReaderResources
 
-  /** Cache files left by an earlier process are deleted in the background. */
+  /** Starts emptying the cache folder of an earlier process in the background. */
   constructor(options: TierReadServiceOptions) {
     const { env, store, lists, config } = options
     const atStart = config()

@@ -30,7 +30,7 @@ export class CopyingWorld {
   readonly #store = new MemoryObjects()
   readonly #nodes: readonly { readonly copying: TierUploader; readonly hear: () => void }[]
   #isCalm = false
-  /** The step until which one replica is cut off. It then becomes leader, and the records that it lacks are lost. */
+  /** The step at which data loss is simulated: a lagging replica becomes leader, and the records that it lacks are lost. */
   #lossAt: number
   /** Objects that only set-aside manifests reference. */
   readonly #lost = new Set<string>()
@@ -82,7 +82,7 @@ export class CopyingWorld {
     this.#group.reconnect()
     for (let i = 0; i < 30; i++) {
       for (const { hear } of this.#nodes) hear()
-      // A further change resolves any change with an unknown outcome.
+      // Keep appending, because a manifest change with an unknown outcome is resolved only by a later change.
       if (i < 10) this.#group.append(1, 200)
       await this.#time.advance(i < 10 ? 10_000 : 30_000)
     }
@@ -180,7 +180,7 @@ export class CopyingWorld {
     if (state === undefined) return
     const { segments } = this.#segmentsOf(state.manifest)
     const { epochs, logEnd } = this.#group.leader
-    // Skip a tier that is never read: it is below the log start offset, or has lost records that the leader has not dropped yet.
+    // Skip tiered data that no reader can reach: it has expired, or it includes lost records that the leader has yet to remove.
     if (state.end.offset < this.#group.logStart || !epochs.holds(state.end, logEnd.offset)) return
     let next = segments[0]?.from ?? state.end.offset
     assert.ok(next <= state.start, `${next} is above the start ${state.start}`)

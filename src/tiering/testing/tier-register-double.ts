@@ -1,12 +1,13 @@
-// Test support: the metadata of a cluster, which decides as the controller does (`controller/change-tiers.ts`), and each node's view of it.
+// Test support: the tier states in a cluster's metadata, changed by the controller's rules (`controller/change-tiers.ts`), with a
+// possibly stale view for each node.
 
 import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
 import type { TierChangeOutcome, TierRegister } from '../tier-register.ts'
 
 /**
- * The fate of a change. `lost` is never applied, `unheard` is applied at once, and `late` is applied later. None of the three gets a
- * response.
+ * What happens to a change. `answered` is the normal case. The others get no response: `lost` is never applied, `unheard` is applied
+ * at once, and `late` is applied later.
  */
 export type ChangeFate = 'answered' | 'lost' | 'unheard' | 'late'
 

@@ -100,7 +100,7 @@ export class TieredLogDouble {
       extras: `${stem}.extras`,
       ...(aborted.length === 0 ? {} : { aborted: { transactions: aborted.length, extrasBytes: extras.length } }),
     }
-    // Not a Buffer, whose slices would share its memory.
+    // Store a plain Uint8Array, because `Buffer.slice` would share memory instead of copying.
     this.#objects.objects.set(segment.records, new Uint8Array(records))
     this.#objects.objects.set(segment.extras, extras)
     this.decide([...this.#segments, segment])

@@ -26,7 +26,7 @@ export class TieredReplica implements UploadableLog, LogTransactions {
   aborted: readonly AbortedRange[] = []
   /** Awaited before each read. */
   beforeRead: () => Promise<void> = () => Promise.resolve()
-  /** Awaited before a majority has this replica's log start offset. */
+  /** Awaited inside `advanceLogStart`, so that a test can delay the replication of a new log start offset. */
   beforeStartHeld: () => Promise<void> = () => Promise.resolve()
   /** How many of the group's entries this replica has applied. */
   applied = 0

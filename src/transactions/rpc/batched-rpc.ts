@@ -1,5 +1,6 @@
 // The client and server of the RPCs in `messages.ts`. Items sent to a node in one event loop turn share a frame, and items for this
-// node are handled directly. There is no linger time: a batch grows further only while the limit of frames in flight holds it back.
+// node are handled directly. There is no linger time: items wait, and batches grow, only while the limit of in-flight frames is
+// reached.
 
 import type { NodeId } from '../../base/brand.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'

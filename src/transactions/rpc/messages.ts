@@ -70,7 +70,10 @@ const openTransaction = struct([
   field('partition', int32),
 ])
 
-/** Asks whether any of these partitions of `__transaction_state` holds the transactions. With `abort`, the holder aborts them. */
+/**
+ * Asks whether any of these partitions of `__transaction_state` is tracking the given transactions. With `abort`, the coordinator
+ * that finds a transaction aborts it.
+ */
 const inquiryItem = struct([
   field('shards', array(int32)),
   field('abort', bool),

@@ -63,7 +63,7 @@ function kafkajsFor(access: ClientAuthSettings): kafkajs.Kafka {
     ssl: tlsOf(access),
     ...(asked === undefined ? {} : { sasl: sasl as kafkajs.SASLOptions }),
     retry: { retries: 2 },
-    // The default of 10 s exceeds the SASL session lifetime in these tests.
+    // Re-authenticate 500 ms before the SASL session expires. The default of 10 s is longer than the whole session in these tests.
     reauthenticationThreshold: 500,
   })
 }

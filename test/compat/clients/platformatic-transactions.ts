@@ -19,7 +19,8 @@ export function transactionScenarios({
 }: PlatformaticTools): Record<string, (topic: string) => Promise<void>> {
   const create = (...topics: string[]) =>
     withAdmin((admin) => admin.createTopics({ topics, partitions: 1, replicas: 1 }))
-  // By default this client claims to have producer id 0 and epoch 0, so Kafka too fences it if the transactional id exists.
+  // Pass -1 for the producer id and epoch. This client's default of 0 for both gets it fenced, also by Kafka, if the transactional id
+  // exists.
   const producerOf = (transactionalId: string): Producer =>
     new Producer({ ...base, idempotent: true, transactionalId, producerId: -1n, producerEpoch: -1 })
   const committed = async (topic: string, count: number): Promise<string[]> =>

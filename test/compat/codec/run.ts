@@ -29,9 +29,9 @@ type AnyMessage = MessageFormat<unknown, unknown>
 
 /** Returns the version of Kafka's schema that has this layout, or undefined if there is none. */
 function kafkaVersion(message: AnyMessage, version: number): number | undefined {
-  // The int16 before the key of a coordinator record is its type; Kafka's schema of each type has one version, 0.
+  // Kafka's schemas for coordinator record keys have only version 0. Our `version` for a key is really its record type.
   if (message.name.endsWith('Key')) return 0
-  // Kafka 4.0 removed these versions. They are still advertised, but rejected.
+  // Kafka 4.0 removed Produce versions 0 to 2, so there is no schema to compare with.
   if (message.name.startsWith('Produce') && version < 3) return undefined
   return version
 }
@@ -65,7 +65,7 @@ async function compareMessage(
       })
       vectors.push(compared)
     }
-    // Limits the cases in flight to one version of one message.
+    // Wait after each version, to limit the number of comparisons in flight.
     await Promise.all(vectors)
   }
   return Promise.all(vectors)

@@ -31,7 +31,7 @@ export async function connectPipeline(context: SuiteContext): Promise<Pipeline> 
     name: 'connect',
     kills: 4,
     instances,
-    // The file source writes no keys, so only one partition keeps the order.
+    // Use a single partition to preserve the line order, because the file source connector writes records without keys.
     partitions: 1,
     readsFile: true,
     start({ bootstrap, directory }, instance) {
@@ -70,7 +70,7 @@ export async function flinkPipeline(context: SuiteContext): Promise<Pipeline> {
   }
 }
 
-/** Returns the newest complete checkpoint. Each job has its own directory, but continues the restored checkpoint's numbering. */
+/** Returns the newest complete Flink checkpoint. Checkpoint numbers keep increasing across restarted jobs, so the highest is the newest. */
 function latestCheckpoint(directory: string): string {
   const numberOf = (file: string): number => Number(/chk-(\d+)\/_metadata$/.exec(file)?.[1])
   const complete = globSync(path.join(directory, '*/chk-*/_metadata'))

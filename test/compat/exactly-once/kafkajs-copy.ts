@@ -22,7 +22,10 @@ const producer = kafka.producer({
   createPartitioner: kafkajs.Partitioners.DefaultPartitioner,
 })
 const consumer = kafka.consumer({ groupId, sessionTimeout: 10_000, maxWaitTimeInMs: 200 })
-/** The next offset to copy, by partition. After a rejoin, the consumer may fetch stale offsets while a commit marker is in flight. */
+/**
+ * The next offset to copy in each partition. It filters out records that the consumer fetches again after a rejoin, when a commit is
+ * still in flight.
+ */
 const nextOffsets = new Map<number, number>()
 let transactions = 0
 
@@ -36,7 +39,7 @@ async function copy({ partition, messages: received }: Batch): Promise<void> {
     const transaction = await producer.transaction()
     await transaction.send({ topic: output, messages })
     await transaction.sendOffsets({ consumerGroupId: groupId, topics })
-    await sleep(50) // so that most kills hit an open transaction
+    await sleep(50) // keeps the transaction open longer, so that most kills interrupt one
     if (transactions++ % 5 !== 0) {
       await transaction.commit()
       nextOffsets.set(partition, next)

@@ -196,7 +196,7 @@ class KillRun {
     return this.#pipeline.expected?.(this.#fed) ?? [...this.#fed]
   }
 
-  /** Waits until each key has the output for the input so far, so that every kill hits a pipeline that is working. */
+  /** Waits until the output has caught up with the input for every key, so that the next kill hits a running pipeline. */
   async #catchUp(after: string): Promise<void> {
     const wanted = Map.groupBy(this.#expected(), keyOf)
     const describe = (): string => {

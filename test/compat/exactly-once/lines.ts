@@ -3,7 +3,7 @@
 const KEYS = 16
 const VOCABULARY = 50
 const WORDS_PER_LINE = 3
-/** kcat reads its input in blocks of 1 KiB, so long lines reach the topic sooner. */
+/** Pads each line so that it reaches the topic sooner, because kcat buffers its input in blocks of 1 KiB. */
 const PADDING = '.'.repeat(64)
 
 /** Returns a line of the form `key number padding word word word`. */

@@ -5,8 +5,8 @@ import { recordKey } from './trial.ts'
 import type { WorkerEvent } from './workers.ts'
 
 /**
- * A client may return a record that it buffered before a leader change, even after another member has accepted the new leader's
- * redelivery. Workers poll continuously, so such a stale delivery happens within this time.
+ * The grace period for a record delivered after its acceptance. A client may still return a record that it buffered before a leader
+ * change, after another member has accepted the redelivered copy.
  */
 const CLIENT_BUFFER_MS = 2_000
 
@@ -70,7 +70,10 @@ export function redeliveryViolations(events: readonly WorkerEvent[], deadLetters
   return violations
 }
 
-/** Counts deliveries after an acceptance, for the report. It includes those that `redeliveryViolations` excuses as buffered. */
+/**
+ * Counts deliveries of records that were already accepted. Unlike `redeliveryViolations`, it includes those explained by client
+ * buffering.
+ */
 export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
   const accepted = events.filter(({ type }) => type === 'accepted')
   const acceptedMs = new Map(accepted.map((event) => [recordKey(event), event.timeMs]))

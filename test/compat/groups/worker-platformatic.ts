@@ -7,7 +7,7 @@
 import { inspect } from 'node:util'
 import { Consumer } from '@platformatic/kafka'
 
-/** Well below the session timeout. */
+/** How long without progress counts as a stall. It is well below the session timeout. */
 const STALL_MS = 5_000
 const COMMIT_EVERY_MS = 500
 
@@ -42,12 +42,12 @@ async function runConsumer(): Promise<'stop' | 'replace'> {
     for (const partition of now) if (!owned.includes(partition)) report('assigned', partition)
     owned = now
   }
-  // The library has no rebalance listener. Report the assignment before each heartbeat tells the coordinator about it.
+  // The library has no rebalance listener, so report the current assignment just before each heartbeat.
   consumer.on('consumer:heartbeat:start', () =>
     own(consumer.assignments?.flatMap(({ partitions }) => partitions) ?? []),
   )
 
-  // The library's automatic commits precede the processing of the records, so a kill would lose some.
+  // Track and commit offsets manually. The library's auto-commit runs before records are processed, so a kill would lose records.
   const nextOffsets = new Map<number, bigint>()
   consumer
     .consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest', autocommit: false })
@@ -70,7 +70,8 @@ async function runConsumer(): Promise<'stop' | 'replace'> {
   clearInterval(committing)
   consumer.removeAllListeners('consumer:heartbeat:start')
   own([])
-  // A consumer that has lost its coordinator can't leave the group either.
+  // Await the close only on a normal stop. A consumer that is being replaced may have lost its coordinator and be unable to leave the
+  // group.
   const closing = consumer.close(true).catch(console.error)
   if (outcome === 'stop') await closing
   return outcome

@@ -28,7 +28,7 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   await first.kill()
   await sleep(source.sessionTimeoutMs + 1000)
   await second.start()
-  // Batches of the same sizes, so that the copy ends at a batch boundary of the new log too.
+  // Rewrite the source with batches of the same sizes as before, so that batch boundaries do not reveal the divergence.
   for (const prefix of ['other', 'more']) await produce(from, 'diverged', values(prefix, 10))
   assert.equal((await dumpTopic(from, 'diverged'))[10]?.[5], 'other 0', 'the election was unclean')
   await migration.restartBroker(0)
@@ -37,7 +37,7 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   await waitFor('the deletion', 60_000, async () =>
     (await admin.listTopics()).includes('recreated') ? undefined : true,
   )
-  await sleep(3000) // ZooKeeper holds the name until the brokers have deleted their replicas
+  await sleep(3000) // the topic name can't be reused until the brokers have deleted their replicas
   await migration.createTopic('recreated', 1)
   for (const prefix of ['other', 'more']) await produce(from, 'recreated', values(prefix, 10))
   await produce(from, 'healthy', values('later', 10))

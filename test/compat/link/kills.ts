@@ -12,7 +12,7 @@ const COPY_KILLS = 36
 const PROMOTION_KILLS = 14
 const PARTITIONS = { codecs: 3, transactions: 2, trimmed: 1, growing: 1 }
 const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0.01' }
-/** applications.py: eight producers write one record to each of three partitions. */
+/** The number of early records that applications.py writes: eight producers each write one record to three partitions. */
 const EARLY_RECORDS = 24
 
 export async function migrateUnderKills(migration: Migration): Promise<void> {
@@ -65,14 +65,14 @@ async function createTopicWithGaps(migration: Migration): Promise<void> {
   await admin.alterConfigs({ validateOnly: false, resources })
 }
 
-/** Batches have three records, so the new log start lies inside one. */
+/** Deletes all but the last 50 records of `trimmed`. Batches have three records, so the new log start offset falls inside a batch. */
 async function trim({ admin }: Migration): Promise<void> {
   const [offsets] = await admin.fetchTopicOffsets('trimmed')
   const partitions = [{ partition: 0, offset: String(Number(offsets?.high) - 50) }]
   await admin.deleteTopicRecords({ topic: 'trimmed', partitions })
 }
 
-/** Returns the last link, which still runs. */
+/** Repeatedly kills processes while the link copies. Returns the link process that is still running at the end. */
 async function killWhileCopying(migration: Migration): Promise<Program> {
   let link = migration.spawnLink('start')
   for (let kill = 1; kill <= COPY_KILLS; kill++) {
@@ -110,7 +110,10 @@ async function killNode({ nodes }: Migration): Promise<void> {
   await nodes.start(id)
 }
 
-/** Kills and restarts a broker, and waits until it is in sync. Kafka may lose acknowledged records if the other one dies sooner. */
+/**
+ * Kills and restarts a Kafka broker, then waits until it is back in sync. Killing the second broker sooner could lose acknowledged
+ * records.
+ */
 async function killBroker(migration: Migration, id: number, also?: Program): Promise<void> {
   const { source } = migration
   await source.brokers[id]!.kill()
@@ -133,7 +136,7 @@ async function compareDumps({ from, to }: Migration): Promise<void> {
       console.log(`        ${topic}, ${isolation}: ${expected.length} identical records`)
     }
   }
-  // Each cluster compacts at its own pace.
+  // Compare only the latest record of each key, because the two clusters compact independently.
   const latestByKey = async (bootstrap: string) =>
     new Map((await dumpTopic(bootstrap, 'compacted')).map((record) => [record[3], record]))
   assert.deepEqual(await latestByKey(to), await latestByKey(from))

@@ -33,7 +33,7 @@ export class Migration {
     this.admin = this.#newAdmin()
   }
 
-  /** kafkajs fails its next request to a broker that was restarted, so the admin client is replaced too. */
+  /** Restarts a source broker and replaces the admin client, because kafkajs would fail its next request to the restarted broker. */
   async restartBroker(id: number): Promise<void> {
     await this.source.brokers[id]!.start()
     await this.admin.disconnect()

@@ -82,7 +82,7 @@ export async function startSecuredSource(context: SuiteContext, version: SourceV
       ...['method=oidc', 'client.id=link', `client.secret=${PASSWORD}`].map((line) => `sasl.oauthbearer.${line}`),
     ],
   }
-  // As in Java, a JKS keystore does not make the issuer of its key trusted.
+  // Create a separate JKS truststore for the CA, because a JKS keystore does not make its key's issuer trusted.
   const jksTruststore = `${ca}.jks`
   await runOk('keytool', [
     ...['-J-XX:TieredStopAtLevel=1', '-importcert', '-noprompt', '-file', ca],

@@ -22,7 +22,7 @@ export function reauthenticationTest({ node, clients }: LoginFixture): Test {
     name: `a login again every ${SASL_SESSION_MS_MAX / 1000} s, without a failed write: ${names.join(', ')}`,
     async run() {
       const before = node.log.length
-      // The tokens are signed with a key that the node has not seen yet.
+      // Rotate the signing key, so that the node must handle tokens signed with a key that it has not seen yet.
       node.tokens.provider.rotate('second')
       await Promise.all(names.flatMap((name) => [stay(name, 'SCRAM-SHA-512'), stay(name, 'OAUTHBEARER')]))
       const tooLate = node.log.slice(before).match(/^.*was received after the SASL session had expired.*$/gm) ?? []

@@ -5,7 +5,7 @@ import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
 
 const TOPIC = 'tools'
-/** The user `java` has access to this name through its prefix ACL. */
+/** A resource name that the user `java` may access through its prefix ACL. */
 const CONSOLE = 'java-console'
 const TOPICS = 'org.apache.kafka.tools.TopicCommand'
 const CLIENT_TIMEOUT_MS = 20_000

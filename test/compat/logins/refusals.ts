@@ -14,7 +14,7 @@ const REJECTION_MS_MAX = 30_000
 /** The node rate-limits repeated log messages to one per second. */
 const LOG_INTERVAL_MS = 1_000
 
-/** This client's legacy SASL handshake has no response that could carry the reason. The same happens with Kafka. */
+/** The expected error of kafka-python 2, whose legacy SASL handshake has no response that could carry the rejection reason. */
 const OLD_WAY = { 'kafka-python-2': /NoBrokersAvailable.*authenticating/ }
 
 interface Refusal {
@@ -75,7 +75,7 @@ export function refusalTests(bench: LoginFixture): Test[] {
   return refusals.map((refusal) => refusalTest(bench, refusal))
 }
 
-/** Tests the rejection of a disabled mechanism. The node must not offer PLAIN. */
+/** Returns a test in which clients are rejected for using a disabled SASL mechanism. PLAIN must be disabled on the node. */
 export function mechanismTest(bench: LoginFixture): Test {
   return refusalTest(bench, {
     name: 'a mechanism that is not enabled',

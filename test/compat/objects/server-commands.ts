@@ -15,7 +15,7 @@ export interface S3ServerConfig {
   /** Has the subdirectories `buckets` and `attributes`. */
   readonly directory: string
   readonly port: number
-  /** versitygw reads both keys from its environment instead. */
+  /** The S3 credentials. versitygw takes them from environment variables instead of these fields. */
   readonly accessKey: string
   readonly secretKey: string
 }
@@ -30,7 +30,7 @@ export const serverCommands: Readonly<
     ...['-attributes', path.join(directory, 'attributes')],
   ],
 
-  // rclone checks for updates only in its `selfupdate` command.
+  // rclone needs no flag to disable update checks, because only its `selfupdate` command makes them.
   rclone: ({ directory, port, accessKey, secretKey }) => [
     rclone,
     ...['serve', 's3', path.join(directory, 'buckets')],

@@ -44,7 +44,7 @@ export class ObjectStoreFixture {
   readonly #server: ObjectServer
   #cluster: ClusterProcesses
   #command: CommandProcess | undefined
-  /** Every record as the first cluster served it, by partition. */
+  /** The records read from the original cluster, by partition, for comparison with the restored cluster. */
   #original: readonly (readonly string[])[] = []
 
   constructor(kind: ServerKind, directory: string, portBase: number) {
@@ -63,7 +63,10 @@ export class ObjectStoreFixture {
     await client.send({ doing: 'create the bucket', method: 'PUT' })
   }
 
-  /** Produces in rounds that each kill the server, or a node and the backup. Then reads everything, mostly from tiered storage. */
+  /**
+   * Produces in rounds, killing either the S3 server or a node and the backup process in each. Then reads all records, mostly from
+   * tiered storage.
+   */
   async tier(): Promise<void> {
     const cluster = this.#cluster
     await cluster.open()
@@ -82,7 +85,7 @@ export class ObjectStoreFixture {
     this.#original = await this.#readAll()
   }
 
-  /** Kills the continuous backup once more, and finishes its copy. */
+  /** Kills the continuous backup process, completes the backup with a single run, and verifies the result. */
   async backUp(): Promise<void> {
     check(this.#original.length > 0, 'the tiering test must pass first')
     await this.#killCommand()
@@ -90,7 +93,7 @@ export class ObjectStoreFixture {
     await this.#run(['backup', 'verify'], this.#store)
   }
 
-  /** Restores into a new cluster. Kills the first attempt once it has written records, and the server during the second. */
+  /** Restores the backup into a new cluster. The first restore attempt is killed midway, and the S3 server is killed during the second. */
   async restore(): Promise<void> {
     check(this.#original.length > 0, 'the tiering test must pass first')
     await this.#killCommand()

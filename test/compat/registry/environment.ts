@@ -18,11 +18,11 @@ const PYTHON_PACKAGES = [
 ]
 const NODE_PACKAGE = '@confluentinc/schemaregistry@1.10.1'
 const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python'
-/** The commit of version 2.15.0. The PyPI packages do not include the tests. */
+/** The commit of confluent-kafka-python 2.15.0. Its tests are fetched from git, because the PyPI packages do not include them. */
 const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
 const patient = { timeoutMs: 600_000 }
 
-/** A directory in the cache that is named after `pins`, and filled unless an earlier run completed it. */
+/** Returns a cache directory named by a hash of `pins`. Calls `fill` to populate it, unless an earlier run already did. */
 async function cached(pins: string, fill: (directory: string) => Promise<void>): Promise<string> {
   const hash = createHash('sha256').update(pins).digest('hex').slice(0, 12)
   const directory = path.join(cacheDirectory, `registry-${hash}`)
@@ -46,7 +46,7 @@ export async function installPython(): Promise<string> {
   return path.join(environment, 'bin/python3')
 }
 
-/** Returns the value for NODE_PATH. */
+/** Installs the Node client package, and returns the directory to use as NODE_PATH. */
 export async function installJavaScript(): Promise<string> {
   const prefix = await cached(NODE_PACKAGE, async (directory) => {
     const options = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund']
@@ -58,7 +58,7 @@ export async function installJavaScript(): Promise<string> {
 /** Builds the Go client and returns its path. */
 export const installGo = (): Promise<string> => goProgram('registry-go', path.join(import.meta.dirname, 'go')).build()
 
-/** Returns a checkout. CONFLUENT_KAFKA_PYTHON_GIT names another clone to take it from. */
+/** Fetches confluent-kafka-python's tests and returns their directory. CONFLUENT_KAFKA_PYTHON_GIT overrides the repository URL. */
 export function installConfluentTests(): Promise<string> {
   return cached(TESTS_COMMIT, async (cwd) => {
     const repository = process.env['CONFLUENT_KAFKA_PYTHON_GIT'] ?? TESTS_REPOSITORY

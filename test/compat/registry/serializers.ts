@@ -97,7 +97,10 @@ async function prepareLibraries(context: SuiteContext): Promise<Record<string, L
   }
 }
 
-/** Auto-registering writers share the default schema context. Lookup-only writers use one where no serializer has registered. */
+/**
+ * Creates the topic and job for one format. Lookup-only jobs use a separate schema context, so that they can't find auto-registered
+ * schemas.
+ */
 async function prepareJob(context: SuiteContext, baseUrl: string, format: Format, register: boolean): Promise<Job> {
   const { order, address, name } = FORMATS[format]
   const url = register ? baseUrl : `${baseUrl}/contexts/.declared`
@@ -124,7 +127,7 @@ async function registerSchema(url: string, subject: string, schema: object): Pro
   assert.equal(response.status, 200, await response.text())
 }
 
-/** Each topic must accept its own value, and reject the value of another format. */
+/** Checks that each topic accepts a value in its own schema format and rejects a value in another format. */
 async function produce(context: SuiteContext, jobs: readonly Required<Job>[]): Promise<void> {
   const { Kafka, logLevel, Partitioners } = kafkajs
   const kafka = new Kafka({ brokers: [context.server.bootstrap], logLevel: logLevel.NOTHING })

@@ -26,11 +26,11 @@ const ERROR_CODE = /[eE]rrorCode$/
 /** Errors that depend on timing. The request is repeated. */
 const TRANSIENT =
   /^(COORDINATOR_(LOAD_IN_PROGRESS|NOT_AVAILABLE)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS)$/
-/** Free text, and Chronik's own tagged fields. */
+/** Response fields that are not compared: free text, and tagged fields that only Chronik sends. */
 const IGNORED = /^(.*[eE]rrorMessage|documentation|inFlight|redelivered|deadLettered|archived|logEnd)$/
-/** Only whether these are set is compared. */
+/** Timestamp fields. The comparison checks only whether they are set, not their values. */
 const TIMES = /^(transactionStartTimeMs|lastTimestamp)$/
-/** Leader epochs and coordinator epochs are Raft terms in Chronik, and so start higher. */
+/** Epoch fields whose values differ from Kafka's, because Chronik uses Raft terms, which start higher. */
 const TERMS = /^(leaderEpoch|coordinatorEpoch)$/
 
 export class Conversation {
@@ -116,7 +116,7 @@ export class Conversation {
     return this.ask(label, APIS.Produce, request, { version })
   }
 
-  /** Returns once the broker applies the configs. */
+  /** Sets group configs, and waits until the broker has applied them. */
   async configureGroup(configs: Readonly<Record<string, string>>): Promise<void> {
     const resource = { resourceType: GROUP_RESOURCE, resourceName: this.id }
     const changes = Object.entries(configs).map(([name, value]) => ({ name, value, configOperation: 0 }))
@@ -149,7 +149,7 @@ export class Conversation {
     return connection
   }
 
-  /** Arrays are sorted, because the protocol leaves their order open. */
+  /** Flattens a response into `fields`, keyed by path. Arrays are sorted, because the protocol does not define their order. */
   #flatten(value: unknown, path: readonly string[], fields: Fields): void {
     const key = path.at(-1) ?? ''
     if (IGNORED.test(key)) return

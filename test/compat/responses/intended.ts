@@ -1,4 +1,4 @@
-// Where Chronik's responses differ from Kafka's on purpose. The `notes` of each API tell users about those that can matter to them.
+// The intended differences between Chronik's and Kafka's responses. Those that affect users are also documented in each API's `notes`.
 
 export interface IntendedDifference {
   readonly script: RegExp

@@ -64,7 +64,7 @@ class Session {
     this.#topic = topic
   }
 
-  /** Fetches with a long wait, for when records are expected, because Kafka loads a share partition in the background. */
+  /** Fetches with a long max wait. Use it when records are expected, because Kafka loads share partitions asynchronously. */
   take(label: string, rest: Fetch = {}, acks: readonly Ack[] = []) {
     return this.fetch(label, { maxWaitMs: 10_000, ...rest }, acks)
   }
@@ -263,7 +263,7 @@ const offsets: Script = async (c) => {
   await deleteOffsets(c, 'delete in the group in use', topic)
   await a.acknowledge('close', [[2, 4, ACCEPT]], { shareSessionEpoch: -1 })
   await beat(c, 'leave', 'a', -1)
-  // Kafka drops its cached share partitions of an empty group in the background.
+  // Give Kafka time to evict the empty group's cached share partitions, which it does asynchronously.
   await sleep(500)
   await alterOffsets(c, 'rewind', topic, 0)
   await describeOffsets(c, 'describe after the rewind', topic)

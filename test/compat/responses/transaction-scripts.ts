@@ -10,7 +10,7 @@ interface Producer {
   readonly producerEpoch: number
 }
 
-/** The request versions by which a broker tells the two protocols apart. */
+/** The request versions that select version 1 or version 2 of the transaction protocol. */
 const V1 = { produce: 11, endTxn: 4, offsetCommit: 4 }
 const V2 = { produce: 12, endTxn: 5, offsetCommit: 5 }
 type Versions = typeof V1
@@ -69,7 +69,7 @@ async function end(
   return producerEpoch < 0 ? producer : { ...producer, producerEpoch }
 }
 
-/** Waits until the markers are written. */
+/** Describes the transaction, retrying until its commit or abort markers have been written. */
 const describe = (c: Conversation, label: string) =>
   c.ask(
     label,

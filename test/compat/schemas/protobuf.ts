@@ -26,7 +26,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   const texts = new Map(Object.entries(SAMPLE_PROTOS))
   for (const root of [packages, path.join(packages, 'grpc_tools/_proto')]) {
     for (const name of globSync('google/**/*.proto', { cwd: root })) {
-      // The package has this file twice, under two names.
+      // Skip this file, because the package also contains it under another name.
       if (!name.endsWith('operations_proto.proto')) texts.set(name, readFileSync(path.join(root, name), 'utf8'))
     }
   }
@@ -48,12 +48,11 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   for (const theirs of compiled.file) {
     const { name } = theirs
     const text = texts.get(name) ?? ''
-    // protoc gives a method with an empty body an empty options message.
+    // Remove the empty options message that protoc adds to a method with an empty body, before comparing.
     for (const method of theirs.service.flatMap((service) => service.method)) {
       if (method.options !== undefined && toBinary(MethodOptionsSchema, method.options).length === 0)
         delete method.options
     }
-    // Implicit messages come last when serialized from text, but keep protoc's order when serialized from a descriptor.
     assert.deepEqual(asJson(parsedAs(name, text)), asJson(theirs))
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, theirs)).toString('base64')
     printed.set(name, canonical(base64).text)
@@ -64,7 +63,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
       assert.deepEqual(asJson({ ...theirs, messageType, enumType }), asJson(theirs))
     }
   }
-  // Printing groups fields by oneof and imports by kind, so the second comparison is of normalized text.
+  // Compare normalized text after the round trip through protoc, because our printer reorders fields and imports.
   for (const again of (await protoc(packages, path.join(directory, 'printed'), printed)).file) {
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, again)).toString('base64')
     assert.equal(canonical(base64).normalized, canonical(printed.get(again.name) ?? '').normalized)
@@ -72,7 +71,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   return `protobuf: ${compiled.file.length} files, 0 differences`
 }
 
-/** Lists the message names, except trailing map entries and groups, whose order depends on how the fields are printed. */
+/** Lists a file's message names. Trailing map entries and groups are left out, because their order changes when the file is printed. */
 function messageNames(file: FileDescriptorProto): string[][] {
   return protoScopes(file)
     .map(({ name, message, messages, extensions }) => {

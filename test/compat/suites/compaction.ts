@@ -88,7 +88,10 @@ async function newestStays(context: SuiteContext): Promise<void> {
   for (const [key, value] of newest) equal(seen.get(key), value, `the newest of ${key}`)
 }
 
-/** Each value fills a segment. The active segment is never compacted, so the latest value before it survives too. */
+/**
+ * Checks the compaction of a key whose values each fill a segment. The active segment is never compacted, so the previous value
+ * survives too.
+ */
 async function outlived(context: SuiteContext): Promise<void> {
   const topic = context.topic('outlived')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })

@@ -14,7 +14,7 @@ export function securityTests(bench: ConsoleFixture): readonly Test[] {
   ]
 }
 
-/** A user name that can't be a URL path segment. */
+/** A user name that is awkward for the API, because `..` can't be used as a URL path segment. */
 const USER = '..'
 
 /** Waits until the table has these rows, ignoring the last cell, which holds buttons. */
@@ -33,7 +33,7 @@ function usersAndAcls(bench: ConsoleFixture): Promise<void> {
   const given = { name: 'with-acls', secret: 'admin:right', settings: [...SASL_WITH_ACLS, 'super.users=User:admin'] }
   return withSecuredConsole(bench, given, async (console) => {
     const { page } = console
-    /** For a topic that does not exist: 401 not authenticated, 403 not authorized, 404 authorized. */
+    /** Requests a nonexistent topic and returns the HTTP status: 401 if unauthenticated, 403 if unauthorized, and 404 if authorized. */
     const readStatus = async (password: string): Promise<number> => {
       const headers = { authorization: `Basic ${btoa(`${USER}:${password}`)}` }
       return (await fetch(`${console.origin}/api/v1/topics/orders/records`, { headers })).status

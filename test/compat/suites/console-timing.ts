@@ -52,7 +52,7 @@ async function confirmations(console: ConsolePage): Promise<void> {
   await write(0)
   await clock.runFor(3000)
   const second = await write(1)
-  // The first confirmation's timer fires before the page renders another frame.
+  // Jump ahead, so that the first confirmation's timer fires before the page renders again.
   await clock.fastForward(4000)
   equal(await said(), second, 'the confirmation after four seconds')
   await clock.runFor(3000)

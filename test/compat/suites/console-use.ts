@@ -87,7 +87,7 @@ async function searches(console: ConsolePage): Promise<void> {
   await expect('by key', from(3, 12, 10))
   await console.go('messages/search?from=oldest&contains=value%2011')
   await expect('by text', [11, ...from(110, 10)])
-  // Several records may have the same timestamp.
+  // Find the first record with this timestamp, because several records may share it.
   const first = times.indexOf(times[100] ?? 0)
   const at = new Date(times[first] ?? 0).toISOString()
   await console.go(`messages/search?from=time&at=${encodeURIComponent(at)}`)

@@ -36,7 +36,7 @@ export const ecosystemSuite: Suite = {
     }
     return [
       ...Object.entries(tests).map(([name, test]) => ({ name, timeoutMs, run: () => test(context) })),
-      // These start Chronik nodes of their own.
+      // The exactly-once tests start their own Chronik nodes, so they are skipped when the server under test is Kafka.
       ...Object.entries(context.server.kind === 'chronik' ? pipelines : {}).map(([name, pipeline]) => ({
         name: `${name} exactly once under kills`,
         timeoutMs: KILL_RUN_TIMEOUT_MS,
@@ -88,7 +88,7 @@ async function streams(context: SuiteContext): Promise<void> {
   await counted(first, ['0=2', '1=2', '2=2'])
   const groupId = `${input}-count`
   await committed(context, first, groupId, input)
-  // Otherwise the next instance may count records twice, as at-least-once allows.
+  // Wait for the offsets to be committed. Otherwise the next instance could count records twice under at-least-once processing.
   await context.withAdmin((admin) =>
     first.until('the offsets of the repartition topic', async () => {
       const partitions = (await admin.fetchOffsets({ groupId })).flatMap((one) => one.partitions)

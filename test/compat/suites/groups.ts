@@ -130,7 +130,7 @@ async function commitBoth(context: SuiteContext, group: Group, expected: number)
     const wrong = Object.entries(committed).filter(([, offset]) => offset !== expected)
     if (wrong.length > 0) throw new Error(`committed ${JSON.stringify(committed)}, expected ${expected} everywhere`)
   }
-  // Another client must see the commit too. kcat auto-commits, so it may lag.
+  // Verify the committed offsets through a separate admin client, polling because kcat's auto-commit may lag.
   await committedIs(context, group, expected)
 }
 
@@ -178,7 +178,7 @@ async function goOn(context: SuiteContext, group: Group): Promise<void> {
   const arrived = (statuses: readonly MemberStatus[]): boolean =>
     lastOffsets(statuses).every((offset) => offset === 209) && statuses.every(({ assigned }) => assigned.length === 2)
   await until(group, ['a', 'b'], 'two partitions each and what is new in all of them', arrived)
-  // A member may learn only from its failed commit that it must rejoin.
+  // Retry the commits, because a member's first commit may fail and only then make it rejoin the group.
   let refusal = ''
   await waitFor('a commit of both members', 20_000, async () => {
     try {

@@ -83,7 +83,7 @@ function waysToInstall(
     await writeAndRead(use, [installed(use)])
   })
   const npxOfGit = way('npx of git', (use) => writeAndRead(use, npx([git, ...runtime], allowGit)))
-  // Installing from git is slow because npm builds the package. The behaviour depends on the npm and initial Node versions.
+  // Test git installs with only some Node and npm versions, because npm builds the package each time, which is slow.
   if (tools.node === 22) return ofTarball
   if (process.env['CI'] !== 'true') return [...ofTarball, ofGit, npxOfGit]
   // CI runs each git method only once, one with the oldest pair and one with the newest.
@@ -98,7 +98,10 @@ interface Use {
   readonly tools: Tools
 }
 
-/** The `node` package gets its binary through an install script. If that was skipped, the command must print advice that works. */
+/**
+ * Tests an install with --ignore-scripts, which leaves the `node` package without its binary. The advice that `chronik` prints must
+ * work.
+ */
 function withoutScripts(tarball: string): (use: Use) => Promise<void> {
   return async (use) => {
     await install(use, ['--ignore-scripts', tarball, `node@${NODE_MAJOR_MIN}`])
@@ -164,7 +167,7 @@ async function ownNpmCache(directory: string): Promise<string> {
 /** Installs any missing Node and npm versions, and returns their binary directories by package name. */
 async function provide(): Promise<ReadonlyMap<string, string>> {
   const names = pairs.flatMap(({ node, npm }) => [`npm@${npm}`, `${runtimePackage()}@${node}`])
-  // This test already runs on the Node version that the package requires.
+  // Reuse this process's Node binary for the required Node version instead of installing it.
   const own = `${runtimePackage()}@${NODE_MAJOR_MIN}`
   const places = new Map([[own, path.dirname(process.execPath)]])
   for (const name of new Set(names)) {

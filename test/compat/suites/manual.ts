@@ -58,7 +58,7 @@ const ADAPTED: readonly [RegExp, string][] = [
   // These commands only generate files for other clusters, so use a temporary directory.
   [/^chronik secure init --node .*/, '$& --dir "$(mktemp -d -p .)"'],
   [/^chronik start .*/, '$& --set "chronik.object.store=file://$PWD/bucket"'],
-  // The backup would otherwise run forever. A second copy gives the manual one to delete.
+  // Add --once so that the backup terminates, and make a second copy for the manual's delete example.
   [/^chronik backup --bootstrap .*/, '$& --once && $& --once --new-base'],
   [
     /--copy \d+-\w+/,
@@ -66,7 +66,7 @@ const ADAPTED: readonly [RegExp, string][] = [
   ],
   [/^chronik restore .* --dry-run$/, 'chronik topic delete orders --yes && $&'],
   [/--at \S+/, '--at now'],
-  // There is no terminal for the confirmation prompt.
+  // Pass --yes, because the test has no terminal to answer the confirmation prompt.
   [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
   [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],
 ]
@@ -138,7 +138,8 @@ class Reader {
       (text, [pattern, replacement]) => text.replace(pattern, replacement),
       line,
     )
-    // A new example must not reach another machine, another cluster on this one, or the system's directories.
+    // Reject commands that still name a foreign address, S3, sudo or an absolute path, so that an example can't touch anything
+    // outside the test.
     const ours = [0, 1, 2].map((offset) => `127.0.0.1:${this.#port + offset}`)
     const named = local.match(/[\w.-]+:\d{4,5}\b|s3:\/\/|sudo |(?<= )\/\w+/g) ?? []
     const foreign = named.filter((one) => !ours.includes(one))

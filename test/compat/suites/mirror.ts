@@ -12,7 +12,7 @@ import type { SuiteContext, Suite } from '../suite.ts'
 
 const START_MS = 90_000
 const GROUP = 'shop'
-/** Common Kafka topic configs, which Chronik honours in its own way. */
+/** Common topic configs that MirrorMaker must be able to copy from Kafka. */
 const CONFIGS = { 'retention.ms': '123456789', 'flush.messages': '10000', 'segment.ms': '3600000' }
 
 export const mirrorSuite: Suite = {

@@ -105,7 +105,7 @@ class MonitoredCluster {
       const lag = await this.prometheus.query(`chronik_group_lag_records{group="${GROUP}"}`)
       return lag.length > 0
     })
-    await sleep(3_000) // rates need a few scrapes
+    await sleep(3_000) // lets Prometheus collect the few scrapes that rate queries need
   }
 
   /** Makes a dedicated client exceed its quota, so that the throttling metrics have data. */
@@ -119,7 +119,7 @@ class MonitoredCluster {
     const kafka = new Kafka({ clientId, brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
     const producer = kafka.producer()
     await producer.connect()
-    // The quota allows a burst of ten seconds' worth of bytes.
+    // Send 15 kB, which exceeds the quota's allowed burst of ten seconds at 1 kB/s.
     await producer.send({ topic: TOPIC, messages: [{ value: 'x'.repeat(15_000) }] })
     await producer.disconnect()
   }

@@ -21,7 +21,7 @@ export const quickstartSuite: Suite = {
 }
 
 async function paste(context: SuiteContext, lines: Quickstart): Promise<void> {
-  // The system Python has Debian's Kafka client. This run's Node goes first in the PATH.
+  // Put this run's Node first in the PATH, followed by the system Python, which has Debian's Kafka client.
   const env = { PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin` }
   if (lines.reader === 'sh') {
     await runOk('sh', ['-e', '-c', lines.text], { env, cwd: repository })

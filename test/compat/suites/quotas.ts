@@ -92,6 +92,6 @@ async function heldProducer(context: SuiteContext, bootstrap: string): Promise<v
   const set = await tool(context, 'org.apache.kafka.tools.ConfigCommand', `${at} --alter ${quota}`)
   equal(set.status, 0, set.out)
   const held = await seconds()
-  // 1.5 MB at 200 kB/s, less an initial burst of one or two seconds' worth.
+  // Sending 1.5 MB at 200 kB/s takes 7.5 s, minus one or two seconds for the initial burst.
   check(held > 5 && held < 9, `${free} s without a quota, ${held} s with one`)
 }

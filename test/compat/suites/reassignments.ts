@@ -132,7 +132,7 @@ async function cancelled(tools: Tools): Promise<void> {
   await tools.run('reassign', '--execute', '--throttle', '10000', ...plan)
   const throttles = () => tools.run('configs', '--describe', '--entity-type', 'brokers', '--entity-name', '4')
   check((await throttles()).includes('follower.replication.throttled.rate=10000'), 'the throttle is set')
-  // Without the throttle, the copy would be complete after this time.
+  // Wait long enough for an unthrottled reassignment to finish, then check that this one is still in progress.
   await new Promise((resolve) => setTimeout(resolve, 3_000))
   const listed = await tools.run('reassign', '--list')
   check(listed.includes('throttled-0: replicas: 1,2,4,3. adding: 4. removing: 3.'), listed)

@@ -35,7 +35,7 @@ async function runConfluentTests(context: SuiteContext, url: string): Promise<vo
     PYTHONPATH: path.resolve(import.meta.dirname, '../registry'),
   }
   const pytest = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'existing_cluster']
-  // Two cases expect a bug of Confluent's 7.0.1, and would download that version.
+  // Skip the two tests that would download Confluent 7.0.1 and expect one of its bugs.
   const args = [...pytest, '-k', 'not cp_7_0_1', 'tests/integration/schema_registry']
   const { stdout } = await runOk(python, args, { cwd, env, timeoutMs: 600_000 })
   const summary = stdout.toString().trim().split('\n').at(-1)!

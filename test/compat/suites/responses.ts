@@ -30,7 +30,7 @@ const SETTINGS = [
   'group.share.max.size=3',
   'group.share.min.record.lock.duration.ms=1000',
 ]
-/** Kafka's assignors otherwise run in the background, and its responses depend on timing. */
+/** Makes Kafka run its assignors synchronously, so that its responses do not depend on timing. */
 const KAFKA_SETTINGS = [
   'group.consumer.assignor.offload.enable=false',
   'group.share.assignor.offload.enable=false',

@@ -104,7 +104,8 @@ async function byTime(tiered: TieredTopic): Promise<void> {
 async function dump(context: SuiteContext, tiered: TieredTopic): Promise<void> {
   const directory = path.join(context.directory, 'dumped')
   for (const file of tiered.filesOf('.log')) {
-    // The tool takes the base offset from the file name, and expects the indexes in the same directory.
+    // Copy the segment under Kafka's file name, because DumpLogSegments reads the base offset from the name and expects the indexes
+    // beside it.
     const partition = path.basename(path.dirname(file))
     const stem = path.join(directory, partition, path.basename(file).split('-')[0] ?? '')
     mkdirSync(path.dirname(stem), { recursive: true })

@@ -211,7 +211,7 @@ async function deleteRecords(context: SuiteContext): Promise<void> {
   check(out.includes(`partition: ${topic}-0\tlow_watermark: 6`), out)
 }
 
-/** The console producer is idempotent by default. */
+/** Checks that the transactions tool describes the state of the console producer, which is idempotent by default. */
 async function producers(context: SuiteContext): Promise<void> {
   const topic = context.topic('tools-producers')
   await context.createTopics({ topic, numPartitions: 1 })

@@ -29,7 +29,7 @@ export async function followTutorial(context: SuiteContext): Promise<void> {
   const cwd = path.join(context.directory, 'tutorial')
   mkdirSync(path.join(cwd, 'bin'), { recursive: true })
   symlinkSync(path.join(root, 'bin', 'chronik'), path.join(cwd, 'bin', 'chronik'))
-  // The script runs without npm in between, so that the process that the suite stops is the cluster's supervisor.
+  // Run the `start` script directly instead of through npm, so that stopping this process stops the cluster.
   const { scripts } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as {
     scripts: { start: string }
   }

@@ -22,7 +22,7 @@ import { TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
 const SEEDS = Number(process.env['BACKUP_SEEDS'] ?? 1)
 
 test('one run copies what existed when it began, and the next run copies what was added since', async () => {
-  // Without a fetch session slot, the backup requests all partitions in every fetch.
+  // Disable fetch sessions, so that the backup must list all partitions in every fetch.
   const config = { 'max.incremental.fetch.session.cache.slots': '0' }
   const cluster = await SimCluster.start({ config })
   await cluster.create('orders', { partitions: 3, replicas: 3 })
@@ -80,7 +80,7 @@ test('records deleted while no backup ran are reported, and user credentials are
   const [partition] = (await cluster.settle(opened!.pieces(new Set([last.topicId])))).values()
   assert.deepEqual([partition?.logStart, partition?.next], [last.offset, last.offset + 2])
 
-  // A run without secrets drops the stored ones. A restore would otherwise bring back stale passwords and deleted users.
+  // A backup run without secrets must delete previously stored secrets, or a restore would bring back stale passwords and deleted users.
   await cluster.settle(world.backup().once(), 60_000)
   assert.deepEqual([opened!.hasSecrets, (await cluster.settle(world.open()))?.hasSecrets], [true, false])
 })
@@ -155,7 +155,7 @@ test('a topic that the backup may not read fails a single run, after the other t
     resourceName: 'hidden',
     patternType: PatternType.literal,
   })
-  // First the backup may describe the topic, and then not even that.
+  // Test once with the Describe permission on the topic allowed, and once with it denied.
   for (const rule of [ruleOf(describe, Permission.allow), ruleOf(describe, Permission.deny)]) {
     const rules = [rule, ruleOf(read, Permission.deny)]
     await cluster.settle(addAcls(world.client(), rules))
@@ -271,7 +271,7 @@ test('nothing is missing after node deaths, leader moves, topic churn, a store o
         await cluster.settle(running, 60_000)
         backup = world.backup()
         running = backup.continuously()
-        // A store that is unusable from the start needs an operator.
+        // Let the backup start before injecting faults, because it does not retry a store that is unavailable at startup.
         await cluster.pass(100)
       }
       const names = Object.keys(EVENTS)
@@ -287,7 +287,6 @@ test('nothing is missing after node deaths, leader moves, topic churn, a store o
     const opened = await cluster.settle(world.open())
     assert.ok(opened !== undefined)
     assert.deepEqual(await cluster.settle(world.missing(opened)), [], `seed ${seed}`)
-    // The backup is also complete as of any earlier point in time.
     for (let i = 0; i < 5; i++) {
       const then = await cluster.settle(world.open(settledMs - chance.below(60_000)))
       if (then === undefined) continue
@@ -361,7 +360,6 @@ test('single runs begin a new base when it is due, and forget a topic that the c
   const second = await basesAfterRun(1)
   assert.ok(second.length === 1 && second[0] !== first[0])
 
-  // The restart forgets the deletion, so the topic is missing without explanation, as after a rollback.
   await world.deleteTopic('unexplained')
   await cluster.stop(1)
   await cluster.boot(1)

@@ -87,7 +87,7 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   })
   assert.equal((await restore(older, store, { topics: ['plain'] })).topics, 1)
 
-  // As a backup process of version 0.2.0 would have written it.
+  // Rewrite the backup into the form that version 0.2.0 would have written.
   const backup = (await OpenBackup.open(store, { backup: 'test' }))!
   const marked = await backup.pieces('all')
   for (const { pieces } of marked.values()) {
@@ -123,7 +123,7 @@ test('consumer groups, share groups and group configs continue in the restored c
 
   const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
   const reader = cluster.client()
-  // Workers that are already running neither shut the restore out nor start from the wrong offset.
+  // Start the share consumers before the restore. They must neither block the restore nor start from the wrong offset.
   const working = consumeFromShareGroup(reader, workers, 2)
   await cluster.pass(1000)
   const { groups, groupConfigs, leftOut } = await restore(cluster, store, { getMs: 3000 })

@@ -144,7 +144,7 @@ test('an interrupted restore resumes despite node faults, and no later batch is 
     await old.create('table', { partitions: 2, replicas: 3, configs: COMPACTED })
     const world = await BackedUpCluster.of(old)
     await old.settle(produceAll(world, 'table', 60), 120_000)
-    // Compaction has nothing left to do.
+    // Wait until compaction has finished.
     await old.pass(60_000)
     for (let i = 0; i < 8; i++) {
       await old.settle(produceAll(world, 'orders', 5), 60_000)
@@ -169,7 +169,6 @@ test('an interrupted restore resumes despite node faults, and no later batch is 
       if (rounds > 6) await cluster.settle(running, 120_000)
       await cluster.pass(chance.below(1_000))
       await EVENTS[names[chance.below(names.length)]!]!(cluster)
-      // Otherwise the process dies when the next one begins.
       if (chance.below(2) === 0) run.end()
     }
     assert.ok(rounds > 2, `seed ${seed} was over in ${rounds} rounds`)
@@ -182,7 +181,7 @@ test('an interrupted restore resumes despite node faults, and no later batch is 
       }
     }
     await cluster.until('orders is led', () => cluster.leaderOf('orders') !== undefined)
-    // Another producer has the same id here. Each leader rebuilds its producer state from its own log.
+    // A new producer reuses a producer id from the restored batches. No leader may treat its batches as duplicates.
     for (const sequence of [0, 1, 2, 3]) {
       const { errorCode, baseOffset } = await sendBatch(cluster, 'orders', sequence)
       assert.deepEqual([errorCode, baseOffset], [0, last.baseOffset + 1 + sequence])
@@ -209,7 +208,7 @@ test('a cluster that replaces another one assigns other producer ids', async () 
   assert.ok(Math.abs(ids[0]! - ids[1]!) > 1e6, ids.join())
 })
 
-/** A store that blocks while its gate is shut. */
+/** An object store whose operations the test can block and release. */
 class GatedStore extends MemoryStore {
   #gate: PromiseWithResolvers<void> | undefined
 
@@ -326,7 +325,6 @@ test('one topic is restored to a point in time, and the rest of the cluster with
     return metadataFromSnapshotParts([copied.value.open(), copied.value.secret!()])
   }
   const running = (async () => run.run(await run.plan()))()
-  // A client that is still running finds its topics and ACLs as soon as it can authenticate.
   await cluster.until('alice exists', () => metadataOf(cluster).users.has('alice'))
   const early = metadataOf(cluster)
   assert.deepEqual([early.topics.has('orders'), [...early.accessRules].length], [true, 1])

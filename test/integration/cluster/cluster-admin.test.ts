@@ -16,7 +16,7 @@ before(async () => {
   const cluster = new Cluster(nodeEnv(), {
     bootstrap: [{ host: listener.advertisedHost, port: listener.advertisedPort }],
   })
-  // The configs of a three-node cluster.
+  // Use a config that suits a three-node cluster, although this test has only one node.
   const configs = { 'min.insync.replicas': '2' }
   await createTopic(cluster, { name: 'orders', partitions: 2, configs })
   cluster.close()

@@ -53,7 +53,7 @@ class Stopped {
     this.gone.splice(this.gone.indexOf(id), 1)
   }
 
-  /** What the node last reported that it is waiting for. */
+  /** Returns what the stopping node last reported as blocking its shutdown. */
   waitsFor(id: number): string | undefined {
     const line = this.#lines.findLast((text) => text.includes(`node-${id} WARN  controlled shutdown`))
     return line?.match(/waitsFor="(.*?)"/)?.[1]
@@ -114,7 +114,6 @@ test('while another node is down, a node keeps serving until that one is back an
   assert.equal(stopped.waitsFor(told), 'node 1 is down')
   const client = await cluster.connect(leader)
   for (let i = 0; i < 20; i++) await cluster.write(client, 't', ['x'.repeat(50_000)])
-  // The leader notices later than the others that the node is back, and so that it lags.
   const { network } = cluster.simulation
   const slow = { latencyMs: 100, bytesPerMs: 400 }
   network.setLink(`node-${leader}`, 'node-1', slow)
@@ -231,7 +230,7 @@ test('a node that has handed over leads again if the new leader dies and the thi
   let isWriting = true
   const write = (): void => {
     if (!isWriting) return
-    // The outcome of these records does not matter. They only keep node 3 behind.
+    // These records only keep node 3 lagging, so produce failures are ignored.
     for (const client of clients) void produce(client, 't', batchOf(['x'])).catch(() => undefined)
     cluster.simulation.after(2, write)
   }

@@ -28,7 +28,7 @@ test('a retry is deduplicated after its records were deleted and its leader died
     }),
   )
   assert.deepEqual([topics[0]?.partitions[0]?.errorCode, topics[0]?.partitions[0]?.lowWatermark], [0, 2])
-  // The followers learn of the deletion, and then lose everything that is not durable.
+  // Give the followers time to learn of the record deletion before they lose power.
   await cluster.pass(1_000)
   for (const id of [2, 3]) {
     cluster.kill(id)
@@ -110,7 +110,7 @@ test('committed offsets follow their coordinator, and are deleted with their top
 })
 
 test('a node that lost power while peers were connecting to it is reached soon after it returns', async () => {
-  // Seeds in which the first packet of a connection is lost with the machine.
+  // With these seeds, the power cut drops the first packet of a peer's connection attempt.
   for (const [seed, afterMs] of [
     [1, 5.5],
     [8, 5],

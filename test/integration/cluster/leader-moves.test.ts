@@ -15,7 +15,7 @@ test('a manual leadership transfer works through any node, and the leadership re
   await cluster.create('t', { assignments: ALL })
   assert.equal(cluster.leaderOf('t'), 1)
   const epoch = cluster.partition(1, 't').leaderEpoch
-  // Until the followers have acknowledged for the first time.
+  // Wait until the followers have sent their first acknowledgement to the leader.
   await cluster.pass(300)
   const moved = await cluster.settle(cluster.node(3).admin.transferLeader({ topic: 't', partition: 0, to: 2 }))
   assert.deepEqual(moved, { ok: true, value: { leader: 2, leaderEpoch: epoch + 1 } })
@@ -105,7 +105,7 @@ test('a drained node leads nothing, also after a restart, until the drain is und
 test('a clean stop transfers leaderships first, so no partition stays leaderless', async () => {
   const cluster = await SimCluster.start()
   await cluster.create('t', { partitions: 3 })
-  // A replica cannot take over until it has responded to the leader.
+  // Wait for the followers to respond to the leader, which transfers leadership only to a replica that has responded.
   await cluster.pass(100)
   const stopping = cluster.node(1).stop()
   const leaders = (): (number | null)[] =>
@@ -126,7 +126,7 @@ test('a node whose disk stalls gives its leaderships to others, and takes them b
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   cluster.host(1).stallDisk(5_000)
-  // Something must be written for a stall to show.
+  // Creating a topic causes a disk write, without which the node would not detect the stall.
   await cluster.create('other', { assignments: [[1, 2, 3]] })
   const took = await cluster.until('it is noticed', () => cluster.leaderOf('t') === 2, 4_000)
   assert.ok(took < 3_000, `${took} ms`)

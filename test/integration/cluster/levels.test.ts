@@ -156,7 +156,7 @@ test('a node that was started as an older build while the level rose exits when 
   await cluster.boot(1, 2, 3)
   await replace(cluster, 3, NOW)
   const raised = cluster.node(1).admin.upgrade({ dryRun: false })
-  // The node's directory does not record the new level yet.
+  // Kill node 3, so that its data directory does not record the new feature level.
   cluster.kill(3)
   const result = await cluster.settle(raised)
   assert.ok(result.ok, JSON.stringify(result))

@@ -19,7 +19,7 @@ test('the progress of a move follows the bytes, however much the records differ 
   const send = (bytes: number) => producer.send({ topic: 't', partition: 0, key: null, value: Buffer.alloc(bytes) })
   for (let i = 0; i < 40; i++) await sim.settle(send(100_000))
   await sim.settle(Promise.all(Array.from({ length: 500 }, () => send(1))))
-  // While the learner is slow to respond, the leader probes it with its newest records.
+  // Pause the learner, so that the leader keeps probing it with the newest records.
   sim.host(2).pause()
   const untilMs = sim.simulation.nowMs + 300
   const writing = (async () => {

@@ -53,7 +53,7 @@ test('a partition moves to three other nodes under load, while its leader is kil
   await moves.onlyOn('t', [4, 5, 6])
   assert.deepEqual(sim.partition(1, 't').isr, [4, 5, 6])
 
-  // The descriptor of the returning replicas names them as voters, and their logs are empty.
+  // Move the partition back. The returning replicas start with empty logs, although the Raft configuration lists them as voters.
   await moves.move('t', [3, 2, 1])
   await moves.onlyOn('t', [1, 2, 3])
   assert.ok(moves.replica(1, id)!.raft.floor !== undefined)

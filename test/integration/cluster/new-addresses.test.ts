@@ -24,7 +24,7 @@ async function firstAcknowledgement(cluster: SimCluster): Promise<number> {
   const sinceMs = cluster.simulation.nowMs
   const env = cluster.simulation.host(`program at ${sinceMs}`).boot()
   const bootstrap = cluster.ids.map((id) => ({ host: cluster.host(id).name, port: 9092 }))
-  // Connections to an abandoned address get no response.
+  // Use a short connect timeout, because connection attempts to a node's old address hang.
   const client = new Cluster(env, { bootstrap, connectTimeoutMs: 500 })
   const producer = new Producer(client)
   const value = Buffer.from('x')

@@ -21,7 +21,7 @@ before(async () => {
   client = nodes.client()
 })
 
-/** The next response of this API is lost, after `meanwhile` has run. */
+/** Makes the client lose the next response of this API. `meanwhile` runs just before the loss. */
 function loseResponse(t: TestContext, name: string, meanwhile?: () => Promise<unknown>): void {
   const { prototype } = BrokerConnection
   const original = Reflect.get(prototype, 'request') as (...args: unknown[]) => Promise<unknown>

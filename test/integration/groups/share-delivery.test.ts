@@ -1,5 +1,5 @@
-// Share partitions in whole nodes: the coordinator and the dead-letter topic on other nodes, failovers, transactions and quotas,
-// tiered and compacted topics, and the pruned state log.
+// Tests share partitions on full nodes: a remote coordinator and dead-letter topic, failovers, transactions, quotas, tiered and
+// compacted topics, and pruning of the share state log.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -17,7 +17,7 @@ const STATE = '__share_group_state'
 const CONFIG = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
-  // Otherwise a returning node would take its leaderships back and release the locks again.
+  // Disable leader rebalancing, because moving leadership back to a restarted node would release the record locks again.
   'auto.leader.rebalance.enable': 'false',
   'share.coordinator.state.topic.num.partitions': '1',
   'share.coordinator.state.topic.prune.interval.ms': '500',
@@ -25,7 +25,7 @@ const CONFIG = {
   'log.cleaner.backoff.ms': '500',
 }
 
-/** Group `g` reads `jobs`, whose leader does not lead the state topic at first. */
+/** Sets up share group `g` on topic `jobs`. Initially, different nodes lead `jobs` and the share state topic. */
 async function queue(
   group: Readonly<Record<string, string>>,
   { cluster = SimCluster.off(), ...topic }: CreateOptions & { readonly cluster?: SimCluster } = {},
@@ -138,7 +138,7 @@ test('a new leader writes pending dead letters even if no consumer fetches', asy
     { 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'errors.deadletterqueue.copy.record.enable': 'true' },
     { configs: { 'max.message.bytes': '2000000' } },
   )
-  // The second does not fit into the dead-letter topic.
+  // The second record is too large for the dead-letter topic.
   const values = ['a', 'x'.repeat(1_100_000), 'c']
   await cluster.settle(produce(await connect(), 'jobs', batchOf(values)))
   const one = await member('one')

@@ -1,4 +1,4 @@
-// A record that crashes its consumer is archived alone, wherever the consumer's other partitions are.
+// Tests that when a record keeps crashing its consumer, only that record is archived, even if the consumer also reads from other nodes.
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
@@ -10,7 +10,7 @@ import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledg
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const { ACCEPT, RELEASE } = AcknowledgeType
-/** Each topic has one replica, on this node. */
+/** The node that holds each topic's only replica. */
 const NODES = { a: 1, b: 1, c: 2, d: 3 }
 type Topic = keyof typeof NODES
 const TOPICS = Object.keys(NODES) as Topic[]
@@ -40,7 +40,10 @@ async function configure(groupId: string, deliveryLimit = 3): Promise<void> {
   await cluster.settle(admin.send(APIS.AlterConfigs, 2, { resources, validateOnly: false }))
 }
 
-/** One member's sessions for topics, which must be on different nodes. The first record of each has one attempt left. */
+/**
+ * Opens one member's share sessions on these topics, which must be on different nodes. Each topic's first record has one delivery
+ * attempt left.
+ */
 async function beforeLastAttempts(groupId: string, ...topics: Topic[]): Promise<ShareMember[]> {
   await configure(groupId)
   const admin = await cluster.connect(1)
@@ -70,7 +73,7 @@ async function consumeAllButPoison(groupId: string, deliveryLimit: number): Prom
     for (let idle = 0; idle < 3; idle++) {
       const records = await cluster.settle(consumer.poll(700))
       if (records.length === 0) continue
-      // Meanwhile the responses of the other nodes arrive.
+      // Let the fetch responses from the other nodes arrive.
       await cluster.pass(200)
       records.push(...(await cluster.settle(consumer.poll(0))))
       const values = records.map(({ value }) => Buffer.from(value ?? []).toString())
@@ -121,7 +124,6 @@ test("a last attempt waits for the member's other locks, and only a later fetch 
   assert.equal(await cluster.settle(second!.acquire({ maxWaitMs: 100 })), '')
   assert.equal(await cluster.settle(first!.acquire({ maxWaitMs: 0 })), '0-0#3')
 
-  // The other node stays paused for longer than one lease, and until the reserving node has failed.
   assert.equal(await cluster.settle(second!.acquire({ maxWaitMs: 4_000 })), '')
   cluster.kill(NODES.c)
   assert.equal(await cluster.settle(second!.acquire({ maxWaitMs: 60_000 })), '')

@@ -55,7 +55,7 @@ async function until<T>(what: string, probe: () => Promise<T | undefined>): Prom
 test('any node responds for the whole cluster, also while another is down', async () => {
   await at(1).call('createTopic', { body: { name: 'spread', partitions: 6 } })
   const params = { name: 'spread' }
-  // On a busy machine another replica may win first; then leaderships return to the preferred ones.
+  // Wait for the preferred leaders, because on a busy machine another replica may win the first election.
   await until('each node leads two partitions', async () => {
     const { partitionsDetail } = await at(1).call('topic', { params })
     const leaders = partitionsDetail.map(({ leader }) => leader).toSorted()

@@ -44,7 +44,7 @@ async function longestTurn(act: () => Promise<unknown>): Promise<Turn> {
   session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })
   let longest: Turn = { calls: 0, most: '' }
   let ended = false
-  // On this thread, the response arrives before `post` returns, and covers the calls since the previous one.
+  // Collects the call counts since the previous sample. On the same thread, the inspector responds before `post` returns.
   const look = (): void => {
     if (ended) return
     session.post('Profiler.takePreciseCoverage', (_, { result }) => {
@@ -96,7 +96,7 @@ const REQUESTS: readonly (readonly [OperationName, Parameters<ApiCaller['call']>
   ['resetOffsets', { params: { id: 'a' }, body: { topic: 'wide', to: 'latest', dryRun: true } }],
 ]
 
-/** Up to four requests to the leaders are prepared concurrently. */
+/** The most partitions that one event loop turn may describe, given that up to four requests are prepared concurrently. */
 const DESCRIBED_MAX = 4 * (STEPS_PER_TURN + 1)
 
 test('no event loop turn describes more partitions than its budget, and the work is not quadratic', async (t) => {
@@ -131,7 +131,10 @@ test('no event loop turn describes more partitions than its budget, and the work
   }
 })
 
-/** About 70 calls per partition when the protocol responds in one piece. Quadratic work would take millions. */
+/**
+ * The limit on function calls per event loop turn. Linear work takes about 70 calls per partition, and quadratic work would take
+ * millions.
+ */
 const CALLS_MAX = 100 * PARTITIONS
 
 test('no event loop turn is long, whichever code runs in it', async () => {

@@ -63,7 +63,7 @@ const get = (path: string) => callHttp(node.http!, { method: 'GET', path, timeou
 async function withQuota(key: string, value: number, act: () => Promise<void>): Promise<void> {
   const entity = [{ entityType: 'user', entityName: 'ANONYMOUS' }]
   const alter = async (remove: boolean): Promise<void> => {
-    // A new connection: the one before may be throttled.
+    // Open a new connection, because the previous one may be throttled.
     const client = await RawClient.connect(env.network, node.listeners[0]!.advertisedPort)
     const entries = [{ entity, ops: [{ key, value, remove }] }]
     await client.send(APIS.AlterClientQuotas, 1, { entries, validateOnly: false })
@@ -103,7 +103,7 @@ test('every operation declares the right quota, and audits no secret', () => {
 
 test('no response names a topic or a group that the caller may not describe', async () => {
   const paths = ALL.filter(([, { method, text }]) => method === 'GET' && text !== 'text/event-stream')
-    // With Describe on the cluster, ListGroups names every group too. The copy of the metadata needs ClusterAction.
+    // Exclude two operations that may list everything: `groups` with Describe on the cluster, and `metadataCopy` with ClusterAction.
     .filter(([name]) => name !== 'groups' && name !== 'metadataCopy')
     .map(([, { path }]) => API_PATH + path.replaceAll(/\{\w+\}/g, 'open'))
   paths.push('/metrics', `${API_PATH}/cluster?partitions=true`, `${API_PATH}/groups?topic=open`)

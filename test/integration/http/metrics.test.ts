@@ -43,7 +43,7 @@ async function scrape(cluster: SimCluster, id: number): Promise<string> {
 }
 
 test('names, units, help and labels follow the conventions', async () => {
-  // A node with an object store declares more metrics.
+  // Configure an object store, so that the node also registers the metrics that depend on one.
   const cluster = await SimCluster.start({ nodes: 1, config: SIM_S3_CONFIGS })
   const families = cluster.node(1).metrics.families()
   assert.ok(families.length > 40)
@@ -124,7 +124,7 @@ test("the coordinator reports a group's lag, whichever nodes hold its partitions
   for (const id of others) {
     assert.equal(cluster.node(id).metrics.sum('chronik_group_lag_records'), 0, 'told once')
   }
-  // The last known value is kept when no leader responds.
+  // The lag metric must keep its last known value while the partition's leader is unreachable.
   cluster.kill(others[0]!)
   assert.equal(await lagOf('elsewhere'), 3)
 })

@@ -132,6 +132,6 @@ test('a node reports its disk size and free space, and the authorized operations
   const readDeleteDescribeAndConfigs = 0b1101_0100_1000
   assert.equal(await operations(true), readDeleteDescribeAndConfigs)
   assert.equal(await operations(false), AUTHORIZED_OPERATIONS_OMITTED)
-  // There is no such group, which is an error since version 6.
+  // The group does not exist, which version 6 reports as an error without authorized operations.
   assert.equal(await operations(true, 6), AUTHORIZED_OPERATIONS_OMITTED)
 })

@@ -1,4 +1,4 @@
-// ACLs and quotas between two nodes in this process. Every round starts without memory, as after a restart of the link.
+// Tests how a link copies ACLs and quotas between two in-process nodes. Each sync round starts with no in-memory state, as after a restart.
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'

@@ -1,4 +1,4 @@
-// Boundary values of 64 bits in the batches that a link appends, and in the log after its promotion.
+// Tests extreme 64-bit values in batches that a cluster link appends, before and after the topic is promoted.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -50,7 +50,7 @@ async function start(nodes: number, seed = 1) {
   return { cluster, client, link, errors }
 }
 
-/** Returns the offset of the record that seals the segment. */
+/** Appends a record to roll the segment and waits for compaction. Returns that record's offset. */
 async function compact(cluster: SimCluster, client: Cluster): Promise<number> {
   await cluster.pass(2_000)
   const filling = { 'segment.bytes': '4096' }

@@ -31,7 +31,7 @@ const denials = {
   permissionType: 2,
 }
 
-/** An observation of a node: whether it had the deny ACL, or whether it served records. */
+/** One observation of a node: either whether it has applied the deny ACL, or whether it served records. */
 interface Seen {
   readonly node: number
   readonly atMs: number

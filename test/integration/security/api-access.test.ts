@@ -117,7 +117,7 @@ test('lists and details show only what the caller may describe, and other checks
       groups.map(({ id }) => id),
       ['mine'],
     )
-    // Otherwise the response would reveal whether the topic exists and which groups read it.
+    // The request must be denied, because the response would reveal whether the topic exists and which groups read it.
     const refused = await api.refused('groups', { query: { topic: 'hidden' } })
     assert.equal(refused.code, 'TOPIC_AUTHORIZATION_FAILED')
   })

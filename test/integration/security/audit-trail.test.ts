@@ -55,7 +55,7 @@ test('the audit topic records who changed what, whichever node got the request',
   const configs = [{ name: 'retention.ms', value: '5000' }]
   const resources = [{ resourceType: 2, resourceName: 'orders', configs }]
   await cluster.settle(second.send(alterConfigs, 2, { resources, validateOnly: false }))
-  // Wait, because lines that a node has not produced when it is killed are only in its own log.
+  // Let the node write its buffered audit lines to the audit topic before it is killed.
   await cluster.pass(1_000)
   cluster.kill(cluster.leaderOf('audit') === 3 ? 3 : 1)
   const left = await cluster.connect(2)

@@ -55,7 +55,6 @@ test('certificates are renewed while the node runs, and broken ones change nothi
   assert.ok(isOf(second, await shown()))
   assert.equal(Math.round((leftSeconds() - before) / 86_400), 9)
 
-  // The new certificate is written, but its key is not yet.
   const complaints = () => lines.filter((line) => line.includes('the old ones stay in use'))
   await simulation.settle(write(env, KEY_STORE, third.certificates, second.key))
   await pass(100_000)

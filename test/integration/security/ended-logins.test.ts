@@ -24,13 +24,16 @@ const LOOK_MS = 100
 const MECHANISM = { name: 'SCRAM-SHA-256', number: 1 } as const
 const ITERATIONS = 4096
 
-/** Passwords are numbers, each used once, and 0 means that the user does not exist. The iteration count reveals which one a node has. */
+/**
+ * One observation of a node. Passwords are unique numbers, and 0 means no user. The SCRAM iteration count shows which password a node
+ * has.
+ */
 interface Seen {
   readonly node: number
   readonly atMs: number
   readonly what: 'knows' | 'served'
   readonly password: number
-  /** When the served connection authenticated. */
+  /** The time at which the observed connection authenticated. */
   readonly sinceMs: number
 }
 
@@ -112,7 +115,7 @@ class Clients {
         const request = fetchRequest('t', 0, { maxWaitMs: 3_000, minBytes: 10_000_000 })
         await client.send(fetch, 11, request)
         this.#note({ node, what: 'served', password, sinceMs })
-        // A node that does not lead the topic responds immediately.
+        // Pause to avoid a busy loop, because a node that does not lead the topic responds immediately.
         await this.#pause(LOOK_MS)
       }
     })

@@ -1,4 +1,4 @@
-// A node on a new disk knows nothing of the cluster's past, and is still configured with the first user.
+// Tests that a node with a new disk, whose config still names the initial user, does not recreate that user after its deletion.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

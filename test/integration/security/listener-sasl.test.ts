@@ -1,4 +1,4 @@
-// Each SASL listener enforces its own settings, and a setting that no listener would enforce stops the start.
+// Tests that each SASL listener enforces its own settings, and that startup fails if a security setting applies to no listener.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

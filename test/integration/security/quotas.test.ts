@@ -99,7 +99,7 @@ test('a consumer is limited to its quota, and gets every record once, even a bat
   const allBytes = got.reduce((sum, { bytes }) => sum + bytes, 0)
   assert.equal(allBytes, 61 * BATCH.length + huge.length)
   const tookSeconds = (got.at(-1)!.atMs - got[0]!.atMs) / 1000
-  // The initial burst is ten seconds of quota.
+  // Subtract the initial burst, which is ten seconds' worth of the quota.
   assertNear([(allBytes - 200_000) / tookSeconds], 20_000)
 })
 
@@ -110,7 +110,7 @@ test('a throttled client is notified immediately and muted, is not closed as idl
   await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': 'free' }, { producer_byte_rate: 1e9 })
   const client = await cluster.connect(1)
   const answer = await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)), 100)
-  // Of the 10 KB, 5 KB are ten seconds of quota.
+  // The burst allowance covers 5 KB of the 10 KB, so the client is throttled for about ten seconds.
   assert.ok(Math.abs(answer.throttleTimeMs - 10_000) < 1_000, `${answer.throttleTimeMs}`)
   const sinceMs = cluster.simulation.nowMs
   const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
@@ -152,7 +152,7 @@ test('a throttled client holds no buffer space that others need, however much it
     assert.equal(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
   }
   await cluster.pass(60_000)
-  // Only requests that had begun to arrive were processed.
+  // The node must process only the requests that it had begun to read before it throttled the client.
   for (const count of answered) assert.ok(count <= 3, `${answered.join(', ')}`)
 })
 
@@ -167,7 +167,7 @@ test('partition mutations over quota are rejected for clients that support the e
     return { errorCode: topics[0]?.errorCode, seconds: Math.round(throttleTimeMs / 1000) }
   }
   const { NONE, THROTTLING_QUOTA_EXCEEDED } = ErrorCode
-  // The burst is eleven, and a request that is admitted may exceed it.
+  // Creating 16 partitions succeeds despite the burst limit of 11, because the first request may overdraw the quota.
   assert.deepEqual(await create(7, 'a', 16), { errorCode: NONE, seconds: 0 })
   assert.deepEqual(await create(7, 'b', 1), { errorCode: THROTTLING_QUOTA_EXCEEDED, seconds: 5 })
   assert.deepEqual(await create(5, 'c', 3), { errorCode: NONE, seconds: 3 })
@@ -188,7 +188,7 @@ test('an address that connects too often is rejected for a while', async () => {
   }
   const served: boolean[] = []
   for (let i = 0; i < 25; i++) served.push(await isServed())
-  // The burst is twenty, then two per second. A rejected connection is held for half a second.
+  // The quota allows a burst of 20 connections, so exactly one of the first 21 is rejected.
   assert.deepEqual(served.slice(0, 21).filter((one) => !one).length, 1)
   assert.ok(served.slice(21).some((one) => one))
 })
@@ -197,7 +197,7 @@ test("connections above the node's creation rate are delayed", async () => {
   const config = { 'max.connection.creation.rate': '5', 'quota.window.num': '2' }
   const cluster = await SimCluster.start({ nodes: 1, config })
   await cluster.pass(5_000)
-  // Five are served immediately. A connection that closes while it waits uses no quota.
+  // Open and close 30 connections. Only the first five use up quota, because the others close while they are still delayed.
   for (let i = 0; i < 30; i++) (await cluster.connect(1)).close()
   const answeredMs: number[] = []
   const sinceMs = cluster.simulation.nowMs
@@ -213,7 +213,7 @@ test("connections above the node's creation rate are delayed", async () => {
 
 test('in a mixed-version cluster, quotas need their feature level, and then apply on every node', async () => {
   const cluster = SimCluster.off({ nodes: 3, config: { 'chronik.upgrade.delay.ms': '-1' } })
-  // This build supports delegation tokens, but not quotas.
+  // Limit node 2 to feature level 4, which supports delegation tokens but not quotas.
   cluster.levels.set(2, { min: 1, max: 4 })
   await cluster.boot(1, 2, 3)
   const entity = { 'client-id': 'test' }

@@ -155,7 +155,7 @@ test('each route needs the ACL that its Kafka API needs', async () => {
     await api.call('createAcl', { body })
     const passed: OperationName[] = []
     for (const name of all) {
-      // The unknown parameter is refused after authorization, so nothing changes.
+      // An unknown parameter makes the request fail after authorization, so the test checks the ACL without changing anything.
       const { status } = await carol.refused(name, {
         params: { name: 'x' },
         query: { x: 1 },

@@ -22,7 +22,7 @@ let isDone = false
 after(async () => {
   await stop()
   rmSync(root, { recursive: true })
-  // After a failure, nodes that are still starting would keep the process alive.
+  // If the test failed, force an exit, because nodes that are still starting would keep the process alive.
   if (!isDone) setTimeout(() => process.exit(1), 1_000)
 })
 
@@ -57,7 +57,7 @@ async function valuesOf(): Promise<unknown[]> {
   return records.map(({ value }) => (value !== null && 'text' in value ? value.text : value))
 }
 
-/** Allows for a leader election that is still in progress. */
+/** Waits until every partition has a leader, and then produces one record. */
 async function produce(value: string): Promise<void> {
   for (let tries = 0; tries < 50; tries++, await pause()) {
     const { partitionsDetail } = await api.call('topic', { params })

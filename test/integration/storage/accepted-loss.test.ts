@@ -139,7 +139,7 @@ test('accepting twice concurrently, with power cuts meanwhile, loses nothing of 
       }
       await cluster.pass(chance.below(1_500))
       const id = 1 + chance.below(3)
-      // Node 1 gets the requests, so it stays up until the others serve.
+      // Keep node 1 running until the other nodes are up, because it receives the test's requests.
       if (id === 1 && cluster.up.length < 3) continue
       cluster.kill(id)
       cluster.host(id).powerCut()

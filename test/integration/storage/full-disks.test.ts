@@ -1,4 +1,5 @@
-// Producers fill all three disks. The reserve stays free, and every remedy of the runbook gets writes going again.
+// Tests a cluster whose three disks are filled by producers. The reserved space must stay free, and each runbook remedy must restore
+// writes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,7 +10,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 const KIB = 1024
 const RESERVE = 512 * KIB
 const DISK = 5 * RESERVE
-/** The defaults, 512 times smaller. */
+/** The default storage sizes, scaled down by a factor of 512. */
 const STORAGE = {
   freeBytesMin: RESERVE,
   journalFileBytes: 64 * KIB,

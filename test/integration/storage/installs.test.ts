@@ -53,7 +53,7 @@ async function send(cluster: SimCluster, node: number, sequence: number): Promis
   return answer.baseOffset
 }
 
-/** Writes the sequences and deletes those below `to` while node 3 is down. Returns the leader during that time. */
+/** Writes `sequences` batches and deletes the records below `to` while node 3 is down. Returns the node that was leader meanwhile. */
 async function passBy(cluster: SimCluster, sequences: number, to: number): Promise<number> {
   cluster.kill(3)
   await cluster.until('another leads', () => (cluster.leaderOf('t') ?? 3) !== 3)
@@ -65,7 +65,7 @@ async function passBy(cluster: SimCluster, sequences: number, to: number): Promi
 
 async function comesBack(cluster: SimCluster): Promise<void> {
   await cluster.boot(3)
-  // Preferred leaders are checked every ten seconds.
+  // Allow time for two preferred leader checks, which run every ten seconds.
   await cluster.until('it leads', () => cluster.leaderOf('t') === 3, 21_000)
 }
 
@@ -77,7 +77,7 @@ test('a retry of a deleted batch is deduplicated by a replica that was down when
   assert.equal(await send(cluster, 3, 1), 1)
   assert.equal(await send(cluster, 3, 0), 0)
   assert.equal(await send(cluster, 3, 2), 2)
-  // The same holds after a power cut on every node.
+  // The retry must still be deduplicated after a power cut on every node.
   for (const id of cluster.ids) cluster.host(id).powerCut('lose')
   await cluster.boot(...cluster.ids)
   await cluster.until('it is led', () => cluster.leaderOf('t') !== undefined)
@@ -165,7 +165,7 @@ test("the metadata log is kept from the older of two snapshots, and a lagging no
   await cluster.boot(3)
   assert.equal(await retentionOn(cluster, 3), '1000040')
   assert.ok(metadataSnapshots(cluster, 3).at(-1)! >= older!)
-  // Each start uses the newest valid snapshot, or the leader's if there is none.
+  // After a power cut, each node must start from its newest valid snapshot, or fetch the leader's if it has none.
   for (const id of cluster.ids) cluster.host(id).powerCut('lose')
   harmSnapshots(cluster, 3, METADATA_SNAPSHOT)
   await cluster.boot(...cluster.ids)

@@ -40,7 +40,7 @@ for (const what of ['journal', 'checkpoint'] as const) {
       held,
       [...said, 'f'].map((value, offset) => `${offset}:${value}`),
     )
-    // The recovered node is an ordinary node again.
+    // Kill another node, to check that the recovered node counts towards the majority again.
     cluster.kill(3)
     await cluster.boot(1, 3)
     await cluster.settle(produce(await cluster.connect(cluster.partition(3, 't').leader!), 't', batchOf(['g'])))
@@ -82,7 +82,7 @@ test('a node that is killed at any point during its reset is still suspect', asy
     await cluster.settle(produce(client, 't', batchOf(['a'])))
     cluster.kill(3)
     await damage(cluster, 3, 'journal')
-    // The power fails before the node is up, so the outcome of this start does not matter.
+    // Ignore the outcome of this start, which the power cut interrupts.
     cluster.begin(3).catch(() => undefined)
     await cluster.pass(afterMs)
     cluster.host(3).powerCut()
@@ -105,11 +105,11 @@ test('a group of two voters stays suspect, and the status and the log say so', a
   assert.ok((suspects()?.replicas ?? 0) > 0)
   await cluster.until('all others are whole', () => suspects()?.replicas === 1, 20_000)
   assert.deepEqual(suspects(), { replicas: 1, stuck: 1 })
-  // The message is logged at the node's next check of its suspect replicas.
+  // The node logs this message the next time it checks the replicas that may have lost acknowledged data.
   const isSaid = () => lines.some((line) => line.includes('fewer than three replicas cannot recover'))
   await cluster.until('the log says so', isSaid, 2_500)
   assert.equal(cluster.node(1).admin.view().suspects, undefined)
-  // Replicas that the node creates from now on are not suspect.
+  // Replicas created after the reset can't have lost data, so they must work normally.
   await cluster.create('after', { assignments: ALL })
   await cluster.pass(2_500)
   assert.deepEqual(suspects(), { replicas: 1, stuck: 1 })

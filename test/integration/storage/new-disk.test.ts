@@ -33,7 +33,7 @@ function lose(cluster: SimCluster, id: number): void {
   cluster.host(id).wipe()
 }
 
-/** Returns the directory id that the error for an empty directory says to pass. */
+/** Starts the node on its empty disk, and returns the lost directory's id from the resulting error message. */
 async function nameOfLost(cluster: SimCluster, id: number): Promise<string> {
   const why = await cluster.refusal(id)
   cluster.kill(id)
@@ -148,7 +148,7 @@ test('a node with a new disk knows which disks were replaced earlier, so no node
   }
   cluster.kill(1)
   await write(cluster, 'b')
-  // Only the node with the newer disk is left to judge the old one.
+  // Kill node 3, so that only the node with the replaced disk is left to recognize the old disk as obsolete.
   cluster.kill(3)
   cluster.host(3).files.putBack(old)
   cluster.begin(3).catch(() => undefined)

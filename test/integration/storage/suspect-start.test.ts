@@ -1,4 +1,4 @@
-// Tests a node that has reset as suspect and has not recovered yet (law R5).
+// Tests a node that has reset its damaged storage and is still suspect, meaning that it may have lost acknowledged data (law R5).
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -25,7 +25,7 @@ test('no new partition is placed only on suspect nodes, which could never lead i
     await cluster.create(`topic-${i}`, { partitions: 3, replicas: 1 })
   }
   await cluster.until('whole', () => cluster.node(3).admin.view().suspects === undefined, 20_000)
-  // The node checks once a second whether it has recovered, and tells its peers at its next disk check.
+  // Wait for the node's once-a-second recovery check, and for its next disk check to report the result to its peers.
   await cluster.pass(1_500)
   await cluster.create('after', { partitions: 3, replicas: 1 })
   const leaders = [0, 1, 2].map((index) => cluster.partition(1, 'after', index).leader)
@@ -34,7 +34,7 @@ test('no new partition is placed only on suspect nodes, which could never lead i
 
 test('a suspect node that is mistakenly started standalone reports that, and stays a member of its cluster', async () => {
   const cluster = await damaged()
-  // No peer is available to tell the node about its cluster.
+  // Kill the other nodes, so that node 3 can't learn from them that it belongs to a cluster.
   for (const id of [1, 2]) cluster.kill(id)
   cluster.begin(3).catch(() => undefined)
   await cluster.pass(500)

@@ -95,7 +95,7 @@ test('restarts, a crash within a renewal, a new disk, a moved node and lagging l
   const world = new TieredWorld()
   const real = await world.cluster('real', 3).begin(2)
   const { sim } = real
-  // A renewal is committed, and its marker is not written.
+  // Fill the store, so that a lease renewal is committed in the metadata but its marker object can't be written.
   world.s3.faults.isFull = true
   await sim.pass(SETTLED_MS)
   real.kill()

@@ -10,8 +10,8 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 const BUCKET = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '1000' }
 const SEGMENT_BYTES = 1_000_000
 /**
- * Unreferenced objects are deleted after a minute, because a read may still use them. Also, storage may close a segment after the
- * last record, and the uploader checks an idle partition only once a minute.
+ * How long cleanup may take. Unreferenced objects are kept for a minute for ongoing reads, and the uploader checks an idle partition
+ * only once a minute.
  */
 const CLEANED_MS = 130_000
 const TIERED = {

@@ -28,7 +28,7 @@ test('a replica keeps its local records if its own node cannot see them in the o
   const text = 'x'.repeat(100_000)
   for (let i = 0; i < 30; i++) await cluster.write(client, 't', [`${i}${text}`])
   await cluster.pass(60_000)
-  // The leader never returns.
+  // Kill the leader permanently, so that the remaining replicas must serve the records.
   cluster.kill(leader)
   await cluster.until('another leads', () => (cluster.leaderOf('t') ?? leader) !== leader)
   const reader = await cluster.connect(cluster.leaderOf('t')!)

@@ -48,11 +48,11 @@ test('tiered records survive the loss of disks, although the metadata names a ma
   await cluster.settle(both, 30_000)
   const isWhole = (id: number) => cluster.node(id).admin.view().suspects === undefined
   await cluster.until('all are whole', () => isWhole(2) && isWhole(3), 30_000)
-  // Node 1 has the old manifest in memory.
+  // Kill node 1 to discard the old manifest that it has cached in memory.
   cluster.kill(1)
   await cluster.boot(1)
   await cluster.until('one leads', () => cluster.leaderOf('t') !== undefined, 20_000)
-  // The metadata has lost renewals of the lease too, as if the cluster had been rolled back.
+  // The accepted loss also discarded bucket lease renewals from the metadata, so the cluster looks as if it had been rolled back.
   const tiers = cluster.node(1).tiers!
   assert.equal((await cluster.settle(tiers.check(false))).fence.state, 'fenced')
   await cluster.settle(tiers.claim())

@@ -30,7 +30,6 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   const client = sim.client()
   const long = await sim.settle(initTransactionalProducer(client, 'long'))
   const short = await sim.settle(initTransactionalProducer(client, 'short'))
-  // A segment holds one record.
   const write = (producer: typeof long, values: string[], end: ScriptedTransaction['end']) =>
     sim.settle(transact(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
   sim.kill(3)

@@ -50,7 +50,7 @@ test('a consumer is redirected to the follower in its rack, which serves committ
 
   const { answered } = await fetch(2, 'b', 1, { maxWaitMs: 60_000 })
   await append('y')
-  // Without such a consumer, followers learn of a commit after 100 ms.
+  // The fetch must complete within 50 ms. Without a waiting consumer, the follower would learn of the commit only after 100 ms.
   assert.deepEqual(await cluster.settle(answered, 50), served('1:y'))
 
   assert.deepEqual(await read(2, 'b', 99), REFUSED)

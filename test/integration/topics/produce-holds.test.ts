@@ -1,4 +1,4 @@
-// What producers see while their partition changes its voters, in a whole cluster in simulated time.
+// Tests what producers observe while a partition's Raft voters change, on a full cluster in simulated time.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

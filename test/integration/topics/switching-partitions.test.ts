@@ -1,4 +1,4 @@
-// What status and metrics report of a partition whose move calls an election.
+// Tests what the status and metrics report for a partition whose reassignment triggers an election.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Boundary values of 64 bits in a whole cluster: in batches that bypass Produce's validation, and in every long config.
+// Tests extreme 64-bit values on a full cluster: in batches that bypass Produce validation, and in every config of type long.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -45,7 +45,7 @@ function leaderOf(client: Cluster) {
   })
 }
 
-/** Returns the error code. */
+/** Appends the batches through the restore path, and returns the error code. */
 async function restore(client: Cluster, records: Uint8Array): Promise<number> {
   const partitionData = [{ index: 0, records, restoreAt: header.baseOffsetAt(records, 0) }]
   const request = { acks: -1, timeoutMs: 5_000, topicData: [{ name: A.topic, partitionData }] }
@@ -72,7 +72,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     for (const [i, given] of fc.sample(oddBatches, { seed, numRuns: 60 }).entries()) {
       const batch = foreignBatch({ ...given, baseOffset: BigInt(end) })
       retireProducerIds(batch)
-      // Storage also records a segment's first timestamp, so each batch gets a turn at being first.
+      // Let the segment roll regularly, so that the boundary timestamps also occur as a segment's first timestamp, which storage
+      // records separately.
       if (i % 6 === 0) await cluster.pass(1_500)
       assert.equal(await cluster.settle(restore(client, batch)), ErrorCode.NONE)
       for (const { offset, key, value, timestampMs } of recordsOf(batch, 0)) {

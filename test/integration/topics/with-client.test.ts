@@ -54,7 +54,7 @@ function harass({ simulation, host }: World, untilMs: number): void {
     if (cut !== 1) host.kill()
     if (cut !== 0) host.powerCut()
     simulation.after(chance.between(1, 300), () => {
-      // A fault during startup ends that start. The next one begins from scratch.
+      // A fault may interrupt this start, in which case the next start begins from scratch.
       void start(host)
       simulation.after(chance.between(5, 1500), strike)
     })
@@ -67,7 +67,7 @@ const idOf = (record: ConsumedRecord): number => Number(new TextDecoder().decode
 
 type Fate = number | 'refused' | 'unknown'
 
-/** Sends for a while, at random; resolves with each record's offset or failure. */
+/** Produces records at random intervals until `untilMs`, and returns each record's offset or failure. */
 async function produceUntil({ simulation, cluster }: World, untilMs: number): Promise<Fate[]> {
   const { chance } = simulation
   const producer = new Producer(cluster, { requestTimeoutMs: 2000, lingerMs: 1, batchBytes: 3000 })

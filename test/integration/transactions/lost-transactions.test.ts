@@ -1,4 +1,5 @@
-// Tests accepted losses of a coordinator's state or a share group's records: no transaction hangs, and no new record is skipped.
+// Tests that after an operator accepts the loss of coordinator state or of a share group's records, no transaction hangs and no new
+// record is skipped.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -71,7 +72,7 @@ test('a share group whose state is lost skips nothing: it waits for its offsets 
   const config = { 'share.coordinator.state.topic.replication.factor': '1' }
   const { cluster, client } = await worked(3, config)
   await lose(cluster, '__share_group_state')
-  // The partition's leader may still have the state in memory.
+  // Restart all nodes, because the partition's leader may still have the lost share state in memory.
   for (const id of cluster.ids) cluster.kill(id)
   await cluster.boot(...cluster.ids)
   const worker = new ShareConsumer(client, WORKERS)

@@ -1,4 +1,4 @@
-// The transaction coordinator in whole nodes: joins and markers between nodes, a failover, and the feature level.
+// Tests the transaction coordinator on full nodes: adding partitions and writing markers across nodes, failover, and the feature level.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

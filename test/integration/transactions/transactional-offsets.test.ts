@@ -1,4 +1,5 @@
-// Offsets in transactions on a whole node: the join, the markers, the fencing of a zombie, and the compaction of `__consumer_offsets`.
+// Tests transactional offset commits on a full node: adding offsets to a transaction, markers, zombie fencing, and the compaction of
+// `__consumer_offsets`.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

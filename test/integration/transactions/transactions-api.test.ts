@@ -156,7 +156,7 @@ test('markers and aborted records count neither as lag nor as the newest records
 test("a consumer group shows a member's target while it differs from the assignment", async (t) => {
   await api.call('createTopic', { body: { name: 'split', partitions: 2 } })
   const options = { groupId: 'modern', topics: ['split'], rebalanceTimeoutMs: 60_000 }
-  // The first member never gives up a partition, so the second waits for it.
+  // The first member never revokes a partition, so the second member's assignment stays behind its target.
   for (let i = 0; i < 2; i++) {
     const member = new HeartbeatMember(client, { kind: 'consumer', ...options }, () => undefined)
     t.after(() => member.stop())

@@ -15,7 +15,7 @@ const directory = cachePath('kubernetes/containers')
 export const pauseImage = 'localhost/pause:1'
 
 export const containerPrograms = {
-  /** PATH entries in which `runc` is really crun, because crun can leave the host's cgroups untouched. */
+  /** PATH entries that provide crun under the name `runc`. crun is used because it can run without modifying the host's cgroups. */
   path: [path.join(directory, 'bin'), path.join(directory, 'usr/bin')],
   /** The standard CNI plugin for a pod's loopback interface. */
   loopbackPlugin: path.join(directory, 'usr/lib/cni/loopback'),

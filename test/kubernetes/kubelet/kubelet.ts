@@ -25,8 +25,8 @@ const startLimitMs = 60_000
 
 /**
  * The machine's init script. It mounts the machine's disk over the directories that the kubelet and containerd write to. Cgroups are
- * read-only, and v2 is hidden if both versions exist, because crun rejects that mix. The kubelet would set some sysctls that are
- * shared with the host, so it is shown the values that it wants.
+ * read-only, and v2 is hidden if both versions exist, because crun rejects that mix. Sysctls shared with the host are faked with the
+ * values that the kubelet expects, so that it does not change them.
  */
 const firstProcess = `
 set -e
@@ -76,7 +76,7 @@ export class Kubelet {
     return kubelet
   }
 
-  /** Boots the machine. After a power-off, it keeps its disk. */
+  /** Boots the machine. Its disk keeps the contents from any previous boot. */
   async boot(): Promise<void> {
     const { directory, sockets } = this.#files
     rmSync(sockets, { recursive: true, force: true })

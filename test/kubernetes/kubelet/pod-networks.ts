@@ -27,7 +27,7 @@ export class MachinePodNetworks {
   constructor(plane: KubeTestCluster, machine: Machine, socketFile: string) {
     this.#plane = plane
     this.#machine = machine
-    // The plugin sends its request, half-closes the socket, and then reads the response.
+    // Allow half-open sockets, because the plugin closes its write side before it reads the response.
     this.#server = createServer({ allowHalfOpen: true }, (socket) => void this.#serve(socket))
     this.#server.listen(socketFile)
   }
@@ -50,7 +50,7 @@ export class MachinePodNetworks {
     } catch (error) {
       answer = { error: error instanceof Error ? error.message : String(error) }
     }
-    socket.on('error', () => {}) // the machine lost power, so nobody awaits the response
+    socket.on('error', () => {}) // ignore errors, which occur when the machine has lost power
     socket.end(JSON.stringify(answer))
   }
 
@@ -60,7 +60,7 @@ export class MachinePodNetworks {
       this.#open.set(container, { podUid, network })
       return { file: network.file, address: network.address }
     }
-    // Closing is idempotent, because containerd repeats it whenever it is unsure that the pod is gone.
+    // Tolerate an unknown container, because containerd may request the same close several times.
     await this.#open.get(container)?.network.close()
     this.#open.delete(container)
     return {}

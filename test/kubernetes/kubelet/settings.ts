@@ -70,7 +70,7 @@ export function kubeletConfig(files: MachineFiles, names: ClusterDnsConfig): str
     kind: 'KubeletConfiguration',
     containerRuntimeEndpoint: `unix://${containerdSocket(files)}`,
     volumePluginDir: path.join(files.directory, 'volume-plugins'),
-    // Listen on all addresses, because the hub forwards the machine's address to that of its network namespace.
+    // Listen on all addresses, because forwarded traffic arrives at the network namespace's address rather than the machine's.
     address: '0.0.0.0',
     healthzBindAddress: '0.0.0.0',
     healthzPort: healthPort,

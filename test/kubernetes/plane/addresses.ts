@@ -2,7 +2,7 @@
 
 /** The address of the router between all pods. The API server and the DNS server listen on it. */
 export const hubAddress = '172.31.0.1'
-/** The hub's Kubernetes node name. */
+/** The Kubernetes node name of the hub, which routes between all pods and runs the control plane. */
 export const hubName = 'control-plane'
 export const machineRange = '172.31.0.0/24'
 export const machineAddress = (index: number): string => `172.31.0.${11 + index}`

@@ -137,7 +137,7 @@ export class ControlPlane {
       `--root-ca-file=${this.#certificate}`,
       `--node-monitor-grace-period=${machineGraceSeconds}s`,
       `--node-monitor-period=${Math.min(5, machineGraceSeconds / 4)}s`,
-      // kube-proxy and DNS may still lag behind the cluster's state, as they do in a real cluster.
+      // Raise the API client's rate limits, so that the controllers react quickly.
       '--kube-api-qps=100',
       '--kube-api-burst=200',
     ]
@@ -201,7 +201,7 @@ const proxyFlags = [
 async function isReady(server: KubeServer): Promise<boolean> {
   const client = new KubeClient(server)
   try {
-    // The API server creates its namespaces last, and everything that follows needs the default one.
+    // Use the default namespace as the readiness check, because the API server creates its namespaces last.
     await client.get('/api/v1/namespaces/default')
     return true
   } catch (error) {

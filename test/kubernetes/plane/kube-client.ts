@@ -29,14 +29,14 @@ interface WatchLine {
 }
 
 const requestTimeoutMs = 30_000
-/** The server ends a watch after this time, so that a silently dead connection does not block forever. */
+/** The timeout of each watch request. It ensures that a silently dead connection can't block a watch forever. */
 const watchSeconds = 300
 const retryMs = 200
 
 export class KubeClient implements KubeApi {
   readonly #server: KubeServer
   readonly #agent: Agent
-  /** Simulates the caller's network link: while it is aborted, all requests fail. */
+  /** Aborted while the client is disconnected, which makes all requests fail as if the network link were down. */
   #cable = new AbortController()
 
   constructor(server: KubeServer) {

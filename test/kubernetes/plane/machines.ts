@@ -71,7 +71,7 @@ export class TestMachine implements Machine {
       this.#client.connect()
       if (this.#options.hasStandIn) await this.register()
     } else {
-      // Cut the network first, because a power loss does not close connections.
+      // Cut the network before killing the processes, so that peers see no connection close, as in a real power loss.
       this.#client.disconnect()
       await networks.cutOff(index)
       if (state === 'off') await networks.kill(index)

@@ -44,7 +44,7 @@ export class NameServer {
       this.#udp.once('error', reject)
       this.#udp.bind(port, address, resolve)
     })
-    this.#udp.on('error', () => {}) // sending to a deleted pod fails
+    this.#udp.on('error', () => {}) // ignore errors from replying to a deleted pod
   }
 
   async stop(): Promise<void> {

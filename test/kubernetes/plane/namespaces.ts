@@ -11,7 +11,7 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import { hubAddress } from './addresses.ts'
 
 const directoryVariable = 'CHRONIK_TEST_WORLD'
-/** The file descriptor whose closing shuts the sandbox down, so that it never outlives its parent process. */
+/** The file descriptor of a pipe from the parent process. The sandbox shuts down when the pipe closes, so it never outlives its parent. */
 const lifeline = 3
 const stopLimitMs = 30_000
 /** The exit code of an interrupted sandbox. */

@@ -18,7 +18,7 @@ import {
 } from './addresses.ts'
 import type { PodNetwork } from './plane.ts'
 
-/** A nonexistent neighbour that serves as a black hole for packets. */
+/** A nonexistent next hop. Packets routed to it are silently dropped. */
 const nowhere = { link: 'void', address: '172.31.0.2', hardware: '02:00:00:00:00:01' }
 
 const cableOf = (machine: number): string => `m${machine}p`
@@ -39,7 +39,7 @@ export class PodNetworks {
     this.#domain = domain
   }
 
-  /** Configures this process's network namespace as the hub. */
+  /** Configures this process's network namespace as the hub, which routes between all pods. */
   async begin(machines: number): Promise<void> {
     const settings = [
       ['ip_forward', '1'],
@@ -67,7 +67,10 @@ export class PodNetworks {
     return this.#openOn(machine, `pod-${podUid.slice(0, 8)}`)
   }
 
-  /** Opens a machine's network. The hub keeps the machine's address to serve node ports, and forwards the kubelet's port. */
+  /**
+   * Opens the network namespace for a machine's kubelet. The router keeps serving node ports on the machine's address, and forwards
+   * only the kubelet's port.
+   */
   async openMachine(machine: number): Promise<PodNetwork> {
     const network = await this.#openOn(machine, `machine-${machine}`)
     await ipIn(network.namespace, `address add ${machineAddress(machine)}/32 dev lo`)

@@ -23,7 +23,7 @@ export interface KubeTestCluster {
   stop(): Promise<void>
 }
 
-/** A machine of the cluster. Its kubelet follows `state` and uses `api`. */
+/** A machine of the test cluster. Its kubelet starts and stops with `state`, and reaches the API server through `api`. */
 export interface Machine {
   readonly name: string
   readonly zone: string
@@ -40,8 +40,8 @@ export interface Machine {
    */
   become(state: MachineState): Promise<void>
   /**
-   * Opens the network namespace for the machine's kubelet, in which `address` is local (`--node-ip`). The namespace's own address,
-   * which is used for traffic to other machines, is new each time.
+   * Opens the network namespace in which the machine's kubelet runs. `address` is a local address there (`--node-ip`), but outgoing
+   * traffic uses a new source address after each call.
    */
   openNetwork(): Promise<PodNetwork>
   /** Registers a listener that is called after each change of `state`. */

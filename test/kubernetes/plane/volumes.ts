@@ -32,7 +32,7 @@ export interface ProvisionerOptions {
   readonly directory: string
 }
 
-/** Serves claims until the signal aborts. */
+/** Provisions a volume for each PersistentVolumeClaim until the signal aborts. */
 export function provisionVolumes(options: ProvisionerOptions, signal: AbortSignal): void {
   const { api } = options
   const asked = new Set<string>()

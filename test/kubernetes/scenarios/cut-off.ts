@@ -17,7 +17,7 @@ export const networkPartitionScenario: Scenario = {
   async run(stage) {
     const { plane } = stage
     const installation = await Installation.begin(stage, [await currentImage()])
-    const [, ...machines] = plane.machines // the clients are on the first one
+    const [, ...machines] = plane.machines // skip the first machine, which runs the clients
     for (let round = 0; round < stage.repeat; round++) {
       const machine = machines[round % machines.length]
       if (machine === undefined) throw new Error('there is no machine to cut off')

@@ -97,7 +97,7 @@ function takeProgram(release: Release, target: string): void {
   }
   const manifest = readFileSync(path.join(build, 'package.json'), 'utf8')
   const { dependencies } = JSON.parse(manifest) as Manifest
-  // Copy whole npm scopes, because native packages keep their per-CPU binaries in sibling packages.
+  // Copy each dependency's whole npm scope, because native packages keep their binaries in sibling packages.
   const folders = Object.keys(dependencies).map((name) => name.replace(/^(@[^/]+)\/.*/, '$1'))
   for (const name of folders) {
     const from = path.join(build, 'node_modules', name)

@@ -31,7 +31,7 @@ export const release = 'chronik'
 const domain = `${kubeNamespace}.svc.cluster.local`
 const where = { bootstrap: `${release}.${domain}:9092`, topic, partitions: 6 }
 const recordBytes = 200
-/** The producer's delivery timeout. It exceeds every outage here, so any failure is a permanent rejection. */
+/** The producer's delivery timeout. It is longer than any outage in these scenarios, so a failed record indicates a real rejection. */
 const deliveryMs = 120_000
 const rolloutSeconds = 300
 const podsPath = `/api/v1/namespaces/${kubeNamespace}/pods`
@@ -94,13 +94,13 @@ export class Installation {
     return this.tell(values, ['--wait', `--timeout=${rolloutSeconds}s`])
   }
 
-  /** Like `change`, but does not wait unless `flags` say so. */
+  /** Runs `helm upgrade` with these values merged into the current ones. It does not wait for the pods unless `flags` include --wait. */
   async tell(values: Values, flags: readonly string[] = []): Promise<void> {
     this.#values = { ...this.#values, ...values }
     const file = path.join(this.#stage.plane.directory, 'values.json')
     writeFileSync(file, JSON.stringify(this.#values))
     const { helm, directory } = this.#stage.plane
-    // Use the release's own chart, because released builds do not know the current chart's flags.
+    // For a released image, use that release's chart, because the current chart passes flags that older builds reject.
     const { tag } = this.#values['image'] as { readonly tag: string }
     const released = findRelease(tag)
     const matching = released === undefined ? chart : releasedChart(directory, released)
@@ -129,7 +129,7 @@ export class Installation {
     return items.toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))
   }
 
-  /** Requests the deletion without waiting for it. With `isKilled`, the pods get no grace period. */
+  /** Deletes the pods without waiting for them to terminate. With `isKilled`, they get no grace period. */
   async deletePods(names: readonly string[], isKilled = false): Promise<void> {
     const how = isKilled ? ['--grace-period=0', '--force'] : []
     await this.#stage.plane.kubectl(['delete', 'pod', ...names, '--wait=false', ...how])

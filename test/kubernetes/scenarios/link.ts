@@ -1,4 +1,4 @@
-// Two secured releases. One grows from one node to three, copies the other through the chart's link pod, and is promoted.
+// Tests a cluster link between two secured Helm releases. The destination grows from one node to three, copies the source, and is promoted.
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
@@ -50,7 +50,7 @@ export const link: Scenario = {
 async function install(plane: KubeTestCluster, release: string, values: string): Promise<void> {
   const common = `image.repository=${repository},image.tag=${currentImageTag},resources.requests.cpu=100m`
   await plane.helm(['upgrade', '--install', release, chart, '--set', `${common},${values}`, '--wait'])
-  // Helm waits for the pods, but kube-proxy routes the Service to them a moment later.
+  // Retry the first command, because kube-proxy starts routing to the pods shortly after Helm reports them ready.
   let failure: unknown
   const listTopics = () =>
     plane

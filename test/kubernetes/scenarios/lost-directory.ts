@@ -7,7 +7,7 @@ const limitMs = 240_000
 
 /** Waits until the node refuses to start on its empty disk, and returns the id of the data directory that the cluster expects. */
 export function waitForLostDirectoryId(installation: Installation, name: string): Promise<string> {
-  // Read both logs, because Kubernetes may have removed the exited container before the next one has logged the message.
+  // Read the logs of both the current and the previous container, because the crash-looping node may have logged the message in either.
   const logs = (...which: readonly string[]): Promise<string> =>
     installation.kubectl(['logs', name, ...which]).catch(() => '')
   return waitFor(`${name} to refuse the empty disk`, limitMs, async () => {

@@ -61,7 +61,7 @@ export const diskLost: Scenario = {
       const directory = await waitForLostDirectoryId(installation, name)
       stage.say(`${name} asks for the directory ${directory}`)
       await installation.tell({ lostDirectories: [directory] })
-      await installation.deletePods([name]) // skips the crash loop backoff
+      await installation.deletePods([name]) // deleting the pod restarts it without waiting for the crash loop backoff
       await installation.untilReady()
     })
     await installation.judge()

@@ -17,7 +17,7 @@ export const sharedMachines = {
 export const scaling: DisruptionScenario = {
   name: 'scaling',
   about: '1 → 3 → 5 → 3 → 5 nodes, then two pods are dropped without a removal: no produce fails',
-  // Shorten the shutdown wait, because a removed pod that its partitions still need would keep serving for five minutes.
+  // Shorten the controlled shutdown. Otherwise a pod that is removed while it still holds replicas would delay its exit for five minutes.
   values: { ...sharedMachines, nodes: 1, config: { 'chronik.stop.wait.ms': 5_000 } },
   async round(installation, number) {
     if (number === 0) for (const nodes of [3, 5]) await grow(installation, nodes)
@@ -90,7 +90,7 @@ async function scale(installation: Installation, nodes: number, steps: () => Pro
   )
 }
 
-/** Scales down without draining, as Argo CD does if `nodes` is lowered first. The chart can't prevent that there. */
+/** Scales the StatefulSet down without draining the nodes first, as can happen under Argo CD. */
 async function dropPods(installation: Installation): Promise<void> {
   const ids = async () => (await members(installation)).map(({ nodeId }) => nodeId)
   const before = await ids()

@@ -1,4 +1,4 @@
-// The common form of a scenario: a cluster under load that gets the same disruption in each round.
+// The shared structure of most scenarios: a cluster runs under load, and the same disruption is applied in each round.
 
 import type { Scenario } from '../scenario.ts'
 import { currentImage, type PodImage } from './images.ts'
@@ -14,7 +14,7 @@ export interface DisruptionScenario {
   readonly values?: Values
   /** Upper limits for measured times, by metric name. They assume an otherwise idle host. */
   readonly msAtMost?: Readonly<Record<string, number>>
-  /** Leaves the cluster healthy, and ready for the next round. `number` begins at 0. */
+  /** Applies the disruption once, and waits until the cluster is healthy again. `number` is the zero-based round number. */
   round(installation: Installation, number: number): Promise<void>
 }
 

@@ -15,7 +15,7 @@ export const volumeLost: DisruptionScenario = {
       await installation.deletePods([pod])
       const directory = await waitForLostDirectoryId(installation, pod)
       await installation.tell({ lostDirectories: [directory] })
-      await installation.deletePods([pod]) // skips the crash loop backoff
+      await installation.deletePods([pod]) // deleting the pod restarts it without waiting for the crash loop backoff
       const other = `${release}-${(number + 1) % 3}`
       await installation.kubectl(['exec', other, '--', 'chronik', 'cluster', 'wait'])
       await installation.untilReady()

@@ -17,7 +17,7 @@ test('every bug names a chaos scenario, or a bug of the simulator', () => {
 })
 
 test('every bug can be planted', async () => {
-  // In another process, because these bugs can't be removed again.
+  // Plant the bugs in a child process, because their patches can't be undone.
   const planted = JSON.stringify(import.meta.resolve('./planted.ts'))
   const program = `for (const { plant } of (await import(${planted})).plantedBugs) await plant?.('no-data')`
   await runOk(process.execPath, ['--input-type=module', '--eval', program], { timeoutMs: 240_000 })

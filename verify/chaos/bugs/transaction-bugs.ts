@@ -1,4 +1,5 @@
-// Bugs in transactions that `chronik chaos exactly-once` must find. They change a node's messages, so they depend on none of its modules.
+// Planted transaction bugs that `chronik chaos exactly-once` must detect. They patch the protocol codec, so they do not depend on
+// broker internals.
 
 import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
@@ -15,7 +16,7 @@ export function hideAbortedTransactions(): void {
   }
 }
 
-/** The choice depends only on the producer's epoch, so a retried request gets the same result. */
+/** Turns some EndTxn commits into aborts. The choice depends only on the producer epoch, so a retried request gets the same result. */
 export function abortSomeCommits(): void {
   const format = endTxn.request
   const read = format.read.bind(format)

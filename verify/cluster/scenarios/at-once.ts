@@ -65,7 +65,7 @@ async function startAgain(bench: Bench, driver: LoadDriver, ids: readonly number
   const startedMs = nowMs()
   const starting = ids.map((id) => bench.cluster.start(id))
   const whole = bench.whole(RETURN_MS_MAX, ids)
-  void waitUntilSettled(whole) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(whole) // prevents an unhandled rejection before the promise is awaited
   const firstMs = await bench.probe(0, bench.cluster.ids, RETURN_MS_MAX)
   bench.figures.add('first acknowledgement of a client started with the nodes', firstMs)
   await Promise.all(starting)

@@ -88,9 +88,9 @@ async function once(bench: Bench, driver: LoadDriver, fault: Fault): Promise<voi
   const direct = await SingleNodeClient.open(bench.env, at, bench.recorder, TOPIC, bench.name('direct'))
   const cutMs = nowMs()
   fault.begin(bench, old)
-  // The probe bootstraps only from healthy nodes, because how soon a client abandons an unresponsive node is up to the client.
+  // Bootstrap the probe only from healthy nodes, so that the result does not include a client timeout on the unresponsive one.
   const probing = bench.probe(PARTITION, others(bench, old))
-  void waitUntilSettled(probing) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(probing) // prevents an unhandled rejection before the promise is awaited
   const risen = await bench.monitor.when(
     `a leader other than ${old}, which is ${fault.name}`,
     cutMs,
@@ -100,7 +100,7 @@ async function once(bench: Bench, driver: LoadDriver, fault: Fault): Promise<voi
   const probedMs = await probing
   figures.add(`${fault.name}: new leader`, risen.atMs - cutMs)
   figures.add(`${fault.name}: first acknowledgement of a client started then`, probedMs)
-  // These requests are sent while the old leader can't know that it was replaced. It responds whenever it can.
+  // Send requests directly to the old leader while it is still unaware that it was replaced.
   const known = highestAcknowledged(driver) + 1
   const asked = [
     direct.produce(PARTITION, BROKER_TIMEOUT_MS),

@@ -57,7 +57,7 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
     const alive = all.filter((id) => !victims.includes(id))
     const mine = sent.filter((delivery) => delivery.partition === which)
     const works = alive.length > all.length / 2
-    // kafkajs rejects all metadata while any partition has no leader, so it can't find a new leader then.
+    // Excuse kafkajs if the leader was killed. It rejects metadata in which any partition is leaderless, so it can't find the new leader.
     const isHidden = bench.client === 'kafkajs' && victims.some((id) => id === leaders[which])
     return [
       which,

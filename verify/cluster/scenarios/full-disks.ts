@@ -11,7 +11,7 @@ import type { Scenario } from '../scenario.ts'
 
 const MIB = 1024 * 1024
 const DISK_MIB = 400
-/** The size of `damaged.1`, and the amount by which a disk is enlarged. */
+/** The size of the removable `damaged.1` data and of a disk enlargement, in MiB. */
 const EXTRA_MIB = 48
 
 export const fullDisks: Scenario = {
@@ -70,7 +70,7 @@ async function applyEach(
       return Math.round((bavail * bsize) / MIB)
     })
     bench.say(`full with ${freeMib.join(', ')} of ${sizeMib()} MiB free`)
-    // Followers may use half of the reserve. On a disk this small, the reserve is a quarter of the disk.
+    // At least an eighth of each disk must stay free: the reserve is a quarter of the disk, and followers may use half of it.
     if (Math.min(...freeMib) < sizeMib() / 8) bench.problem('the reserve was used up')
     if (restarts) {
       await Promise.all(cluster.ids.map((id) => cluster.kill(id)))

@@ -16,14 +16,17 @@ import { clusterCommand, CURRENT_EXECUTABLE } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PARTITIONS = 3
-/** Per client. With the latency that the taps add, this keeps several batches in flight per partition. */
+/** The record rate of each client. Together with the proxies' added latency, it keeps several batches in flight per partition. */
 const RECORDS_PER_SECOND = 90
 const ASK_EVERY_MS = 50
 const LARGE_TOPIC = 'large'
 const LARGE_VALUE = new Uint8Array(900_000)
 const TIMEOUT_MS = 120_000
 const DOWN_MS = 300
-/** Shorter than the time a leader waits for the retry of a rejected batch (`src/partition/producers/missing-batches.ts`). */
+/**
+ * How long the disks stay full. It must be shorter than the leader's wait for the retry of a rejected batch
+ * (`src/partition/producers/missing-batches.ts`).
+ */
 const FULL_MS = 4_000
 
 export const idempotence: Scenario = {
@@ -98,9 +101,9 @@ async function killLeader(bench: Bench, partition: number): Promise<void> {
 async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]): Promise<void> {
   const disks = ids.flatMap((id) => bench.disks.get(id) ?? [])
   for (const disk of disks) disk.fill()
-  // Small records still fit into the preallocated journal. This one does not, so the node notices the full disk.
+  // Send a record too large for the preallocated journal, so that the node notices the full disk.
   const sending = large.send({ topic: LARGE_TOPIC, partition: 0, key: null, value: LARGE_VALUE })
-  void waitUntilSettled(sending) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(sending) // prevents an unhandled rejection before the promise is awaited
   await untilFull(bench, ids)
   await sleep(FULL_MS)
   for (const disk of disks) disk.free()
@@ -117,7 +120,7 @@ async function untilFull({ cluster }: Bench, ids: readonly number[]): Promise<vo
   await waitFor(`nodes ${ids.join(', ')} to notice their full disks`, TIMEOUT_MS, areFull, ASK_EVERY_MS)
 }
 
-/** A producer that takes a new id or epoch has received an out-of-order error, or has given up on a batch. */
+/** Checks that the producer kept one id and epoch. A change would mean that it got an out-of-order error or gave up on a batch. */
 function requireOneIdentity(bench: Bench, producer: string): void {
   const taken = [...(bench.watch.identities.get(producer) ?? [])]
   if (taken.length !== 1) {

@@ -1,5 +1,5 @@
-// Corrupts a byte of a node's journal. The node restarts as a suspect and is healed by the others. It then counts toward the quorum
-// again, so the cluster survives the loss of a second node (law R5).
+// Corrupts a byte of a node's journal. The node restarts without trusting its own data and recovers it from the others. It then
+// counts toward the quorum again, so the cluster survives the loss of a second node (law R5).
 
 import path from 'node:path'
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -36,7 +36,7 @@ export const journalDamage: Scenario = {
       const wholeMs = (await bench.whole(HEAL_MS_MAX)) - startedMs
       figures.add('all its replicas in sync', wholeMs)
       bench.say(`flipped a byte of ${path.basename(file)} of node ${victim}; whole after ${wholeMs.toFixed(0)} ms`)
-      // In a cluster of three, the majority now depends on the healed node.
+      // Kill a second node, so that in a three-node cluster the majority depends on the recovered node.
       await cluster.kill(second)
       const goneMs = nowMs()
       await Promise.all(bench.partitions.map((partition) => nextAcknowledgement(driver, partition, goneMs, TIMEOUT_MS)))

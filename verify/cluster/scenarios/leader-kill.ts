@@ -38,7 +38,7 @@ async function killOnce(bench: Bench, driver: LoadDriver): Promise<void> {
   const killedMs = nowMs()
   await cluster.kill(killed)
   const probing = bench.probe(PARTITION, cluster.up)
-  void waitUntilSettled(probing) // a rejection surfaces when the promise is awaited
+  void waitUntilSettled(probing) // prevents an unhandled rejection before the promise is awaited
   const elected = await monitor.when(
     `a leader other than ${killed}`,
     killedMs,

@@ -1,5 +1,5 @@
-// Nodes that delay their shutdown until the others can do without them (`chronik.stop.wait.ms`), stopped by an orchestrator that only
-// polls `/readyz?in-sync`: one at a time, two at once, and all at once.
+// Tests controlled shutdown (`chronik.stop.wait.ms`) under an orchestrator that only polls `/readyz?in-sync`. Nodes are stopped one
+// at a time, two at once, and all at once.
 
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -10,7 +10,7 @@ import type { Scenario } from '../scenario.ts'
 
 const TIMEOUT_MS = 120_000
 const BACK_MS_MAX = 60_000
-/** Shorter than the grace period after which the harness kills a stopping node. */
+/** Limits the controlled shutdown to less than the grace period after which the harness kills a stopping node. */
 const WAIT = ['--set', 'chronik.stop.wait.ms=15000']
 const DOWN_MS = 500
 
@@ -41,7 +41,7 @@ export const controlledShutdown: Scenario = {
       outages.push({ fromMs, toMs: nowMs() })
     }
     await load.stop()
-    // kcat exits as soon as no node is reachable, whereas other clients wait.
+    // Excuse kcat's failures during a total outage, because kcat exits when no node is reachable.
     const isExcused = ({ settledMs = Infinity }: Delivery): boolean =>
       bench.client === 'kcat' && outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
     bench.requireAcknowledged(

@@ -137,9 +137,8 @@ class Rounds {
   }
 
   /**
-   * Kills the node, ensuring that no request is in flight across both a leadership transfer and the kill. During a transfer, the
-   * released build rejects in-flight batches in a way that makes librdkafka bump its producer epoch and resend every batch whose
-   * outcome it does not know.
+   * Kills the node once leadership transfers and in-flight requests have finished. A request that spanned both a transfer and the
+   * kill would make librdkafka bump its producer epoch and resend batches, because of how the released build rejects them.
    */
   async #kill(id: number, { to }: BuildChange): Promise<void> {
     const { cluster, monitor, partitions } = this.#bench
@@ -179,7 +178,7 @@ class Rounds {
       const failed = sent.filter(({ outcome }) => outcome !== 'ok')
       const told = group.errors.filter(({ atMs }) => within(atMs))
       for (const text of [...failed, ...told].map((error) => error.text)) {
-        // kafka-python describes the connection before some of its errors.
+        // Strip kafka-python's connection prefix and mask numbers, so that equal errors are counted together.
         const kind = text.replace(/<BrokerConnection .*>: /, '').replaceAll(/\d+/g, 'N')
         kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
       }

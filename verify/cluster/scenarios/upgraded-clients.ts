@@ -29,7 +29,7 @@ export class UpgradedClients {
   readonly #kafkajs: kafkajs.Producer
   readonly #committed: string[] = []
 
-  /** Call it while the nodes run the released build. */
+  /** Creates the clients. The nodes must still be running the released build. */
   constructor(bench: Bench, release: Release) {
     this.#hadTransactions = release.level >= Level.TRANSACTIONS
     this.#bench = bench
@@ -44,7 +44,7 @@ export class UpgradedClients {
     })
   }
 
-  /** If the release has transactions, commits one and aborts one, so that each build must load them from the other. */
+  /** Commits one transaction and aborts another if the old release supports them, so that the upgrade must preserve their state. */
   async beforeUpgrading(): Promise<void> {
     await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
     if (!this.#hadTransactions) return
@@ -55,7 +55,7 @@ export class UpgradedClients {
     this.#committed.push('released')
   }
 
-  /** Call it when all nodes run the current build, but a rollback is still possible. */
+  /** Connects the clients to every node. Call it after all nodes are upgraded and before the upgrade is finalized. */
   async beforeFinalizing(): Promise<void> {
     const { nodes } = await this.#own.refresh([TOPIC])
     for (const node of nodes) await this.#own.connectionTo(node)
@@ -97,7 +97,7 @@ export class UpgradedClients {
     }
   }
 
-  /** Each new type of group must get exactly the committed records. */
+  /** Checks that a KIP-848 consumer group and a share group each receive exactly the committed records. */
   async check(): Promise<void> {
     const { length } = this.#committed
     const topics = [TOPIC]

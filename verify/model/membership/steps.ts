@@ -14,7 +14,7 @@ function pairOf(configuration: string): string[] {
   return [setOf(old), setOf(next)]
 }
 
-/** Each of `nodes` stores the log of `epoch` up to its start, or up to one of its records. */
+/** Returns the steps in which each of `nodes` stores the log of `epoch` up to `record`. Record 0 is the start of the epoch. */
 export const storeSteps = (nodes: string, epoch: number, record = 0): Step[] =>
   nodes.split('').map((node) => step('Store', node, epoch, epoch, record))
 

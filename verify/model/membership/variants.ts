@@ -1,4 +1,4 @@
-// The bounds under which Membership.tla is checked, and the rules that are broken one at a time.
+// The bounds within which TLC checks Membership.tla, and the variants that each break one rule on purpose.
 
 import { electStep, type Step, step, storeSteps, voteAndWinSteps } from './steps.ts'
 
@@ -6,7 +6,7 @@ export interface MembershipBounds {
   /** Voters and learners, a letter each. */
   readonly nodes: string
   readonly initial: string
-  /** The voters may change to every set of these sizes. */
+  /** The allowed sizes of the new voter set in a membership change. */
   readonly targetSizes: readonly number[]
   readonly epochs: number
   readonly records?: number
@@ -34,7 +34,7 @@ const concurrent: MembershipBounds = { ...four, concurrent: true }
 
 /** A script in which epoch 1 has a committed joint configuration that node b lacks. */
 const joint = [...voteAndWinSteps('a', 1, 'b', 'abc>abd'), ...storeSteps('acd', 1)]
-/** Continues `joint`: epoch 2 is committed without node c. */
+/** Extends the `joint` script, so that epoch 2 is committed without node c. */
 const removed = [...joint, ...voteAndWinSteps('a', 2, 'cd', 'abd'), ...storeSteps('ad', 2)]
 
 export const soundMembershipBounds: readonly MembershipBounds[] = [
@@ -46,20 +46,23 @@ export const soundMembershipBounds: readonly MembershipBounds[] = [
   { ...concurrent, epochs: 3, deletes: true, script: removed },
 ]
 
-/** Checked with `--large`. */
+/** The larger bounds that are checked only with `--large`. */
 export const largeMembershipBounds: readonly MembershipBounds[] = [
   four,
   { ...four, epochs: 3, records: 1 },
   { ...concurrent, epochs: 2, damages: 1, script: [...joint, step('Commit', 1, 0)] },
 ]
 
-/** In the sequential model, node c is replaced by d in epochs 1 and 2, and is added again in epoch 3. */
+/** A script for the sequential model in which node d replaces node c in epochs 1 and 2, and c is added again in epoch 3. */
 const readded = [
   ...[electStep('a', 'abc>abd'), ...storeSteps('abc', 1), electStep('a', 'abd'), ...storeSteps('abd', 2)],
   ...[electStep('a', 'abd>abc'), ...storeSteps('abd', 3), electStep('a', 'abc')],
 ]
 
-/** In a joint epoch of five voters, node b votes for `candidate`, loses that vote, and is healed without contacting it. */
+/**
+ * Returns a scenario with five voters in joint consensus. Node b votes for `candidate`, forgets the vote through disk damage, and
+ * recovers without contacting the candidate.
+ */
 function healedWithout(candidate: 'e' | 'f'): MembershipBounds {
   const asked = candidate === 'e' ? 'cdf' : 'cde'
   const script = [
@@ -81,7 +84,7 @@ const loses = variant('NoCommitLost')
 const splits = variant('OneLeaderPerEpoch')
 const blocks = variant('Electable')
 
-/** Sequential searches that begin with a change from abc to abd. */
+/** Returns bounds for the sequential model, with a script that starts by changing the voters from abc to abd. */
 const changing = (epochs: number, ...steps: Step[][]): MembershipBounds => {
   return { ...four, epochs, script: [electStep('a', 'abc>abd'), ...steps.flat()] }
 }

@@ -59,7 +59,10 @@ Symmetry == Permutations(Nodes)
 `
 }
 
-/** Returns MC.cfg. A broken rule must violate an externally visible property. Sound rules must also keep the internal invariants. */
+/**
+ * Returns the text of MC.cfg. Variants with a broken rule are checked only against externally visible properties; the correct rules
+ * are also checked against internal invariants.
+ */
 function configurationOf(rules: string, bounds: Bounds, script: readonly Step[]): string {
   const sound = rules === 'sound'
   return `${nodesOf(bounds)

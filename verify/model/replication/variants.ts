@@ -1,5 +1,5 @@
-// The inputs of the model checker: the bounds under which the sound rules are checked, and the variants that each break one rule. A
-// variant has bounds within which TLC must find the violation, and scripted first steps if the violation lies deep.
+// The inputs of the model checker: the bounds for the correct ("sound") rules, and the variants that each break one rule. Each
+// variant has bounds within which TLC must find a violation, and may script its first steps to shorten the search.
 
 /** A step of Replication.tla: its action and arguments. */
 export type Step = readonly [action: string, ...args: (string | number)[]]
@@ -39,7 +39,7 @@ export interface Scope {
 
 export const randomDepthMax = 50
 
-/** Checked on every run. */
+/** The bounds that every run checks. */
 export const soundScopes: readonly Scope[] = [
   { bounds: { ...small, epochs: 3 } },
   { bounds: { ...small, slowFollowers: true } },
@@ -49,7 +49,7 @@ export const soundScopes: readonly Scope[] = [
   { bounds: { ...small, voters: 5, epochs: 3, records: 2, damages: 2 }, random: 500 },
 ]
 
-/** Checked with `--large`. */
+/** The larger bounds that are checked only with `--large`. */
 export const largeScopes: readonly Scope[] = [
   { bounds: { ...small, epochs: 4, unsynced: 1 } },
   { bounds: { ...small, epochs: 3, records: 2 } },
@@ -61,7 +61,7 @@ export const largeScopes: readonly Scope[] = [
   { bounds: { ...small, voters: 5, epochs: 4, records: 2, damages: 3 }, random: 100_000 },
 ]
 
-/** Node a leads epoch 1 and alone holds a record, c leads epoch 2 without it, and a leads epoch 3. Node b votes each time. */
+/** A script with three successive leaders, each elected with b's vote: a (which alone stores a record), then c, then a again. */
 const threeLeaders: readonly Step[] = [
   ['Vote', 'b', 'a', 1],
   ['Produce', 'a'],

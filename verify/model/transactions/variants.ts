@@ -1,4 +1,4 @@
-// The bounds under which Transactions.tla is checked, and the rules that are broken one at a time.
+// The bounds within which TLC checks Transactions.tla, and the variants that each break one rule on purpose.
 
 export interface TransactionBounds {
   readonly versions: readonly (1 | 2)[]
@@ -28,7 +28,7 @@ export const soundTransactionBounds: readonly TransactionBounds[] = [
   { ...both, transactions: 1, failovers: 1, offsets: true, orphans: true },
 ]
 
-/** Checked with `--large`. */
+/** The larger bounds that are checked only with `--large`. */
 export const largeTransactionBounds: readonly TransactionBounds[] = [
   { ...both, failovers: 2, orphans: true },
   { ...both, failovers: 1, offsets: true },

@@ -57,7 +57,7 @@ const follower = (): Omit<TransferNode, 'calls'> & { isFit: TransferNode['isLead
   get: () => undefined,
   groups: () => [],
   isLeaderEligible: (node) => node === four,
-  // The name of `isLeaderEligible` in the released builds.
+  // Released builds call `isLeaderEligible` by this older name.
   isFit: (node) => node === four,
 })
 
@@ -131,7 +131,10 @@ const quorums: Conversation = {
 const batch = buildBatch([{ key: null, value: Uint8Array.of(1), timestampMs: LARGE }])
 const damage = { from: asOffset(LARGE), to: asOffset(LARGE + 10) }
 
-/** Covers a range that can be patched, a range for which the log is discarded instead, and a lost snapshot. */
+/**
+ * The RPCs that repair a damaged replica: fetching a repairable range, a range that forces the log to be discarded, and a lost
+ * snapshot.
+ */
 const healings: Conversation = {
   name: 'healing',
   methods: ['FETCH_RANGE', 'SNAPSHOT'],
@@ -211,7 +214,7 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
 
 const stateOf = (node: NodeId) => ({ term, suspect: node !== one, led: false, end, torso: false })
 
-/** Node 1 is intact. The others have lost their data, and wait with new disks. */
+/** The RPCs for accepting data loss. Node 1 is intact, and the other nodes have lost their data and have new disks. */
 const losses: Conversation = {
   name: 'loss that is accepted',
   methods: ['LOSSES', 'ACCEPT_LOSS', 'ACCEPT_NEW_DISK'],

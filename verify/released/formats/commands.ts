@@ -30,7 +30,7 @@ const created = {
 /** The arguments of a command, and its result. */
 export type Exchange<Name extends CommandName> = readonly [ArgsOf<Name>, ResultOf<Name>]
 
-/** The commands of the first release. `../messages/commands.ts` must have all others. */
+/** Samples of the first release's controller commands. Later commands are in `../messages/commands.ts`. */
 export const commands = {
   createTopics: [
     [

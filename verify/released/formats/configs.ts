@@ -1,4 +1,4 @@
-// Configs are stored as strings in the metadata, and every node of a cluster must be able to parse each value.
+// Compares config parsing between builds. Configs are stored as strings in the metadata, so every node must be able to parse each value.
 
 import { allBrokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import { parseConfig } from '../../../src/base/config/parse.ts'

@@ -1,4 +1,4 @@
-// The files of a data directory other than logs, and an entire directory that one build fills before a crash and another opens.
+// The formats of a data directory's files other than logs. Also fills a whole directory with one build, so that another build can open it.
 
 import { asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import type { Env } from '../../../src/env/env.ts'
@@ -75,7 +75,7 @@ const suspect = format<'begun' | 'setting-aside'>({
   write: (stage) =>
     fileOf(SUSPECT_FILE, async (world) => {
       if (stage === 'begun') return world.do(markDirectorySuspect(world.env, DIRECTORY))
-      // Block the renames, so that no data is moved aside.
+      // Block the renames that would move the data aside, so that only the marker file is written.
       world.disk.holds = ({ operation, path }) => operation === 'rename' && !path.endsWith(SUSPECT_FILE)
       void resetAsSuspect(world.env, DIRECTORY, 'some damage')
       return world.pass(1_000)

@@ -66,7 +66,7 @@ function sentOf(step: { readonly kind: string; readonly send?: Uint8Array }): Ui
   return step.send
 }
 
-/** The acceptor's proof and then the dialler's, each verified by the other side. */
+/** The handshake's authentication proofs from the acceptor and the dialler. Each side must verify the other's. */
 const proofs = (['with a secret', 'without'] as const).flatMap((secret) => {
   const welcome = (): Uint8Array => {
     const { dialler, acceptor } = sides(secret)
@@ -118,7 +118,7 @@ const formation = format<FormationStatus>({
   read: decodeStatus,
 })
 
-/** Nodes form a cluster only if their peer lists are equal as strings. */
+/** The peer list must be formatted identically in all builds, because nodes compare it as a string when they form a cluster. */
 const peers = format<readonly PeerAddress[]>({
   name: 'list of peers',
   values: [
@@ -138,7 +138,7 @@ const peers = format<readonly PeerAddress[]>({
       store: { replacedDirectories: { all: [] } },
       send: (_: number, body: Uint8Array) => said.push(body) > 0,
     } as unknown as FormationOptions)
-    // This never resolves, because no peer responds.
+    // Do not await `run`, which never resolves because no peer responds.
     void node.run()
     return said[0]!
   },

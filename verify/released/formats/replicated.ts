@@ -113,14 +113,14 @@ const metadataRecord = format<MetadataRecord>({
 
 const metadataSnapshot = format<readonly MetadataRecord[]>({
   name: 'metadata snapshot',
-  // A node whose last config was deleted remains in the state, but is omitted from a snapshot.
+  // Leave out the record that deletes a node's last config, because the resulting empty entry does not survive a snapshot round trip.
   values: [[], allMetadataRecords.filter((one) => one !== metadataRecords.brokerConfig[1])],
   write: (records) => encodeMetadataSnapshot(stateAfter(records)),
   read: (bytes) => sharedPart(decodeMetadataSnapshot(bytes, asOffset(LARGE))),
   means: (records) => sharedPart(stateAfter(records)),
 })
 
-/** The parts of the metadata state that only later record types fill. */
+/** The fields of the metadata state that were added after the first release. */
 const laterParts: readonly string[] = [
   'accessRules',
   'users',
@@ -175,7 +175,7 @@ const group = {
   members: [member, { ...member, groupInstanceId: null }],
 }
 
-/** An offset has three layouts: with a topic id, without one, and with its own expiry time. */
+/** Samples of `__consumer_offsets` records. An offset commit has three layouts: with a topic id, without one, and with an expiry time. */
 const groupRecord = format<OffsetRecord | GroupMetadataRecord>({
   name: 'record of __consumer_offsets',
   values: [
@@ -206,7 +206,7 @@ const produced = {
   lastOffset: asOffset(LARGE + 9),
 }
 
-/** Defined here because the released build has no table of feature levels. */
+/** The first feature level. It is redefined here because the released build has no table of levels to import. */
 const FIRST_LEVEL = 1
 
 const producerSnapshot = format<readonly ProducerEntry[]>({
@@ -238,7 +238,7 @@ const descriptor = format<RaftConfiguration>({
   read: decodeDescriptor,
 })
 
-/** Names that are never sent. Each node derives them itself, so all builds must derive the same. */
+/** Names that each node derives locally from a topic's metadata. They are never sent, so all builds must derive them identically. */
 const names = format<string>({
   name: 'names that follow from others',
   values: ['a.b', 'Grüße'],

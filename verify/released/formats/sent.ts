@@ -192,7 +192,7 @@ const groupMessage = format<Message>({
   },
 })
 
-/** Returns the fields that are sent. `begin` is not, because it equals the log start. */
+/** Returns the message's fields that go on the wire. An install message's `begin` is not sent, because it equals the log start offset. */
 function carried(message: Message): object {
   if (message.kind !== 'install') return message
   const { begin: _, ...fields } = message
@@ -226,7 +226,7 @@ function written(write: (writer: Writer) => void): Uint8Array {
   return Buffer.concat(writer.finish())
 }
 
-/** Announces that a replica now exists, after a peer addressed it too early. */
+/** The message by which a node tells a peer that a previously missing replica now exists. */
 const groupHere = format<LogId>({
   name: 'word that a replica is here now',
   values: [GROUP],

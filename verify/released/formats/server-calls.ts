@@ -1,4 +1,4 @@
-// Like `calls.ts`, for the RPCs that serve the console, metrics and admin commands.
+// Sample exchanges of the RPCs that serve the console, metrics and admin commands. See `calls.ts` for how they are run.
 
 import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { EventLog } from '../../../src/admin/watch/event-log.ts'
@@ -44,7 +44,7 @@ const endOffsets: Conversation = {
   learned: [LARGE, undefined],
 }
 
-/** Two of the three replicas of the first group have lost their data. */
+/** The RPC that reports replicas that may have lost data. Two of the first Raft group's three replicas are affected. */
 const lostGroups: Conversation = {
   name: 'groups that are lost',
   methods: ['SUSPECTS'],

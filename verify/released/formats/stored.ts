@@ -24,7 +24,7 @@ import { SegmentIndex } from '../../../src/storage/indexes/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/log/snapshots.ts'
 import { type Format, format } from './format.ts'
 
-/** Needs more than 32 bits. */
+/** A sample value that does not fit in 32 bits. */
 const LARGE = 2 ** 40 + 77
 const generation = { number: 7, salt: 0xdead_beef }
 const epochs = [
@@ -183,7 +183,7 @@ function stateAfter(records: readonly JournalRecord[]): NodeState {
     const place = { sequence: LARGE, position: 640, bytes: record.bytes, crc: record.crc }
     const { base, end, bytes, maxTimestampMs } = record
     const flat = { ...place, blobBytes: bytes, blobCrc: place.crc, memory: new Uint8Array(0), at: 0 }
-    // The released builds keep a piece's place in `blob`.
+    // Released builds expect the data's journal position in a `blob` field.
     const piece = { ...flat, base, end, maxTimestampMs, blob: { place } }
     state.apply(record, piece)
   }
@@ -198,7 +198,7 @@ function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalL
 
 function viewOf({ cursor: at, state }: ReturnType<typeof decodeCheckpoint>): unknown {
   const logs = [...state.logs.values()].map((one) => {
-    // The released build never releases segments to tiered storage.
+    // Ignore `released`, which tracks tiered segments and is unused in the released build.
     return { ...one, released: undefined, epochs: one.epochs.entries, tail: one.tail.map(viewOfPiece) }
   })
   return { cursor: at, nextIncarnation: state.nextIncarnation, logs }

@@ -1,4 +1,5 @@
-// Every controller command with its result. The field names are the format, and the compiler ties them to today's commands.
+// Samples of every controller command and its result. Field names are part of the wire format, and the compiler checks them against
+// the current commands.
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'

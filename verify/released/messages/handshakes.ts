@@ -43,7 +43,10 @@ function nameOf(message: HandshakeMessage): string {
   return message.kind === 'refused' ? `refused ${message.cause}` : `handshake ${message.kind}`
 }
 
-/** Tries every value of the body's first byte, which is the purpose or the cause, and so finds all that the decoder knows. */
+/**
+ * Returns all variants of a hello or refusal message that the decoder accepts, found by trying every value of the purpose or cause
+ * byte.
+ */
 function variantsOf(message: HandshakeMessage): HandshakeMessage[] {
   if (message.kind !== 'hello' && message.kind !== 'refused') return [message]
   const variants = new Map<string, HandshakeMessage>()
@@ -102,7 +105,7 @@ function memberSamples(
   ])
 }
 
-/** A joining node has no id yet, and does not know the id of the node that it dials. */
+/** The hello of a joining node. Both ids are 0, because it has no id yet and does not know its peer's. */
 const joinHello: HandshakeMessage = {
   ...handshake.hello,
   lane: 'member',

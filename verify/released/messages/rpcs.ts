@@ -51,7 +51,10 @@ function loopback(expected: number) {
   return { calls, sent }
 }
 
-/** The leader has partition 0, whose offsets 7 to 9 are markers, and lacks partition 1. */
+/**
+ * A sample of the skipped-offsets RPC. The leader has partition 0, with transaction markers at offsets 7 to 9, and does not have
+ * partition 1.
+ */
 const skippedOffsets: Sample = async () => {
   const { calls, sent } = loopback(18)
   const timers = new FakeClock()
@@ -158,7 +161,7 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
   ),
   ['rpc SKIPPED_OFFSETS', skippedOffsets],
   ['rpc DISK_USAGE', diskUsage],
-  // `commands.ts` has the bodies.
+  // Use placeholder bodies, because `commands.ts` covers the controller commands themselves.
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
   exchange(BUILD_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),
   exchange(STOPPING_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),

@@ -8,7 +8,7 @@ import type { Client } from './client.ts'
 export const TOPIC_RESOURCE = 2
 export const GROUP_RESOURCE = 32
 
-/** Adds partitions either during the faults, or after them, when no other change would trigger a rebalance. */
+/** Adds partitions to the topic after a random delay, which falls either during the fault phase or after it. */
 export async function addPartitionsLater(client: Client, name: string, count: number): Promise<void> {
   await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
   for (;;) {
@@ -29,7 +29,7 @@ export async function addPartitionsLater(client: Client, name: string, count: nu
   client.world.count('grown topics')
 }
 
-/** Sets the configs through every node, so that each has applied them. A cluster that is being upgraded rejects them at first. */
+/** Sets the configs through every node in turn, so that each has applied them. Retries while an upgrade in progress rejects them. */
 export async function setConfigs(
   client: Client,
   resourceType: number,

@@ -31,9 +31,12 @@ export interface Call<Input, Response> {
   readonly version: number
   readonly body: Input
   readonly errorOf: (response: Response) => number
-  /** A label that aimed faults can wait for. It is reached when the request is sent, and `<moment> done` on success. */
+  /**
+   * A label for fault injection. Sending the request triggers faults that wait for `moment`, and success triggers those that wait for
+   * `<moment> done`.
+   */
   readonly moment?: string
-  /** The request may be held back, and arrive after this call has returned UNANSWERED. */
+  /** Whether the simulation may delay the request, so that it reaches the node after this call has returned UNANSWERED. */
   readonly mayDelay?: boolean
   readonly timeoutMs?: number
   readonly lane?: RequestLane
@@ -149,7 +152,7 @@ export class Client {
       await unlessTransient(this.cluster.refresh([target.topic]))
       return this.cluster.leaderOf(target.topic, target.partition)?.node.id
     }
-    // Any error is retried: a cluster that is still being upgraded refuses transactions here.
+    // The lookup may fail with any error, because a cluster that is being upgraded rejects transaction coordinator lookups.
     const { outcome, response } = await this.call(findCoordinator, {
       to: this.chance.pick(this.world.cluster.nodes).id,
       version: 3,

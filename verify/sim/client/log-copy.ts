@@ -1,5 +1,5 @@
-// A copy of every batch that the partitions of a workload ever held, read with read_uncommitted before DeleteRecords may remove it. The
-// checkers derive each record's fate from the markers in this copy, not from the broker's indexes.
+// A copy of every batch that a partition has ever held, read with read_uncommitted before DeleteRecords can remove it. The checkers
+// use its transaction markers to decide whether a record was committed, independently of the broker's indexes.
 
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { type Client, nameOf, type SimTopicPartition } from './client.ts'
@@ -16,7 +16,7 @@ export class LogCopy {
     this.place = place
   }
 
-  /** Extends the copy with one fetch. */
+  /** Fetches once and appends the new batches to this copy of the log. */
   async follow(client: Client): Promise<void> {
     const from = this.nextOffset
     const fetched = await fetchOnce(client, this.place, { from, isolation: 'uncommitted' })
@@ -31,7 +31,7 @@ export class LogCopy {
     while (this.nextOffset < end) await this.follow(client)
   }
 
-  /** Sends one DeleteRecords, at most up to `limit`, and often into an open transaction or the middle of a batch. */
+  /** Sends one DeleteRecords request for an offset of at most `limit`. The offset often falls inside an open transaction or a batch. */
   async trim(client: Client, limit = Infinity): Promise<void> {
     const offset = Math.min(limit, this.nextOffset) - client.chance.pick([0, 0, 1, 5])
     if (offset <= this.trimmedBelow) return
@@ -53,7 +53,10 @@ export interface LoggedRecord {
   readonly key: string
   readonly token: string
   readonly fate: 'commit' | 'abort' | 'open'
-  /** The offset of the marker that ended its transaction; Infinity while that is open, and -1 without a transaction. */
+  /**
+   * The offset of the marker that ended the record's transaction. Infinity if the transaction is open, and -1 for a non-transactional
+   * record.
+   */
   readonly endedAt: number
 }
 

@@ -40,8 +40,8 @@ export class TransactionalProducer {
   readonly #sequences = new Map<string, number>()
   readonly #added = new Set<string>()
   /**
-   * Whether the next transaction needs a new epoch. Version 1 cannot distinguish a late request from one of the next transaction, so
-   * a careful client bumps its epoch whenever an abandoned batch, or a request without a sequence number, may still be in flight.
+   * Whether the producer must bump its epoch before the next transaction. In transaction version 1, a delayed request could otherwise
+   * be mistaken for part of the next transaction.
    */
   needsEpoch = true
 
@@ -54,7 +54,10 @@ export class TransactionalProducer {
     return this.#identity
   }
 
-  /** The first call fences every other producer of the id. A later one (KIP-360) returns false if this producer is the fenced one. */
+  /**
+   * Sends InitProducerId. The first call fences other producers with this transactional id. Later calls bump the epoch (KIP-360), and
+   * return false if this producer was fenced.
+   */
   async takeEpoch(): Promise<boolean> {
     const { transactionalId, timeoutMs: transactionTimeoutMs, version } = this.#options
     const { outcome, response } = await this.#retry(initProducerId, {
@@ -186,10 +189,10 @@ export class TransactionalProducer {
         return true
       }
       client.note(`Produce of ${batch.writes[0]?.token} to ${nameOf(place)}: ${outcome}`)
-      // Pipelined batches may have been reordered in transit.
+      // An out-of-order error is legitimate for pipelined batches, which may have been reordered in transit.
       if (outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && batch.isPipelined) return false
       if (!isRetriable) expectRefusal('Produce', outcome)
-      // A delivery timeout leaves the batch in flight while the transaction is aborted.
+      // Sometimes give up early to simulate a delivery timeout, which aborts the transaction while the batch is still in flight.
       if (!isRetriable || client.misbehaves(outcome === 'UNANSWERED' ? 0.5 : 0.05)) return false
       await client.backOff()
     }

@@ -1,4 +1,4 @@
-// The aimed plan of the main cluster: a short timeline with few faults, most of them aimed at the moments that matter to the features.
+// Plans a short run with few faults. Most are "aimed": they fire when a client reaches a labelled step, such as sending a commit.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { findRelease, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
@@ -17,7 +17,7 @@ import {
 /** The duration of the phase in which faults are injected while clients run. */
 export const TIMELINE_MS = 3_000
 
-/** The coverage counters that a long run of aimed plans must reach. */
+/** The coverage counters that must be nonzero after many seeds with aimed (client-triggered) faults. */
 export const AIMED_COUNTERS = ['aimed faults', 'delayed requests', 'trims', 'installs', 'tiered segments']
 
 const OF_ONE_NODE = ['kill', 'power-cut', 'cut-at-step', 'disk-stall', 'disk-full', 'reset', 'rolling-restart'] as const
@@ -41,7 +41,7 @@ export function makeAimedPlan(
   const release = builds && planRelease(chance, wanted.builds)
   const commonConfigs = {
     'offsets.topic.num.partitions': '1',
-    // The offsets topic has large segments, and is compacted only when they roll by time.
+    // Sometimes roll segments quickly by time, because the offsets topic's large segments would otherwise never be compacted.
     'log.roll.ms': String(chance.pick([700, 60_000, 60_000])),
     'log.cleaner.backoff.ms': String(chance.pick([400, 1_000])),
     'log.cleaner.delete.retention.ms': String(chance.pick([0, 300, 60_000])),
@@ -82,7 +82,7 @@ export function upgradeTimeOf(release: Release | undefined): Plan['upgrade'] {
   return release && (hasFeatures(release) ? 'after faults' : 'before faults')
 }
 
-/** Throws for version 0.1.0, which lacks configs that every aimed plan sets. */
+/** Chooses the released version to run alongside the current build. Throws for 0.1.0, which lacks configs that these plans set. */
 export function planRelease(chance: Prng, builds: BuildCount | undefined): Release {
   const releases: readonly Release[] = [RELEASE_0_2, LATEST_RELEASE]
   const wanted = findRelease(builds ?? '')
@@ -100,7 +100,7 @@ function planBuilds(chance: Prng, nodes: number, wanted: BuildCount | undefined)
   return Array.from({ length: nodes }, (_, i) => ((first + i) % nodes < released ? 'released' : 'today'))
 }
 
-/** Plans few enough faults that the cluster serves most of the time, because a fault that interrupts no work tests nothing. */
+/** Plans only a few faults, so that the cluster is usually serving requests when a fault hits. */
 function planFaults(
   chance: Prng,
   nodes: number,
@@ -123,7 +123,7 @@ function planFaults(
     ...(chance.chance(0.5) ? [chance.pick(['client-crash', 'one-way', 'slow-link'] as const)] : []),
   ].map((name, index) => ({ index, name, atMs: atMs() }))
   if (moments.length > 0) return { faults, aimed }
-  // There is no moment to aim at, so these faults are injected at fixed times.
+  // No feature defines a trigger for aimed faults, so inject them at fixed times instead.
   const timed = aimed.flatMap(({ index, name, atMs }) => (name === 'drain' ? [] : [{ index, name, atMs }]))
   return { faults: [...faults, ...timed], aimed: [] }
 }

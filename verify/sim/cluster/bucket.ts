@@ -15,7 +15,10 @@ export interface TieringPlan {
 
 const KIB = 1024
 
-/** Slower than the paces that `planTiering` draws, for seeds whose cost would otherwise be mostly requests to the store. */
+/**
+ * Slower tiering intervals than `planTiering` chooses, for seeds that would otherwise spend most of their CPU time on object store
+ * requests.
+ */
 export const TIER_PACE: TierIntervals = {
   lookMs: 500,
   restMs: 1_000,

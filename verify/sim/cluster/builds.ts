@@ -13,7 +13,7 @@ export type BuildCount = 'one' | 'two' | ReleasedVersion
 
 /** The interface that the simulation needs from a node of any build. */
 export type RunningNode = Pick<Chronik, 'admin' | 'losses' | 'stop'> &
-  /** Not every release has these. */
+  /** Optional, because older releases lack these members. */
   Partial<Pick<Chronik, 'leave' | 'registry' | 'tiers'>>
 export interface ServerBuild {
   start(options: ChronikOptions): Promise<RunningNode>

@@ -15,6 +15,6 @@ export interface ClusterHandle {
   /** The node must be up. */
   node(id: number): RunningNode
   client(env: Env, options: { readonly requestTimeoutMs: number }): Cluster
-  /** The node is restarted after `downMs`. */
+  /** Kills the node or cuts its power, and restarts it after `downMs`. */
   crash(id: number, how: 'kill' | 'cut', downMs: number): void
 }

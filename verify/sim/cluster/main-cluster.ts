@@ -1,4 +1,4 @@
-// The cluster that the features of a seed share, with the invariants that watch its nodes from inside and the injector of its faults.
+// The simulated cluster that all features of a seed share, together with its invariant checkers and its fault injector.
 
 import assert from 'node:assert/strict'
 import { Cluster } from '../../../src/client/cluster.ts'
@@ -83,7 +83,7 @@ export class MainCluster implements ClusterHandle {
     return this.nodes.every(({ isUp, wiped }) => isUp || wiped)
   }
 
-  /** Whether the process from the node's `start`-th start is still running. */
+  /** Whether the node's process with this start number is still running. */
   readonly isAlive = (id: number, start: number): boolean => this.machines[id - 1]?.runs(start) === true
 
   /** The ids of the nodes that lead at least one Raft group. */

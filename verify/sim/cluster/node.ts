@@ -28,7 +28,7 @@ const RAFT_PORT = 9192
 const SECRET = 'known to all simulated nodes'
 const DATA_DIR = '/var/chronik'
 const WATCH_MS = 20
-/** What a node finds in place of its data if the volume is not mounted. */
+/** The empty directory that a node starts on when its data volume is not mounted. */
 const BARE_MOUNT_POINT = '/var/unmounted'
 
 /** Small limits and short intervals, to fit into one simulated run. */
@@ -38,7 +38,7 @@ const CONFIG: Readonly<Record<string, string>> = {
   'group.min.session.timeout.ms': '500',
   'log.retention.check.interval.ms': '1000',
   'log.cleaner.min.cleanable.ratio': '0.1',
-  // The node's clock jumps, which must not make it reject the clients' timestamps.
+  // Allow a large timestamp skew, so that injected clock jumps do not make the node reject client records.
   'log.message.timestamp.after.max.ms': '86400000',
 }
 
@@ -87,13 +87,16 @@ export class SimNode {
   wiped = false
   /** The id of the lost data directory, which the operator passes at each start. */
   #lostDirectory: string | undefined
-  /** A spare has not been started yet. A node that is away is not restarted. A retired node is switched off for good. */
+  /**
+   * The node's role in the run: `spare` (not started yet), `in` (in service), `away` (down and not restarted), or `retired`
+   * (permanently off).
+   */
   service: 'spare' | 'in' | 'away' | 'retired'
   /** Whether the node starts with a Raft port. A standalone node needs one only to grow into a cluster. */
   hasRaftPort: boolean
   /** Whether the node starts without a node id, so that the controller assigns one. */
   omitsNodeId = false
-  /** While true, the node starts on an empty directory, with `--join` unless it is the only founder. The cluster must reject it. */
+  /** While true, the node starts on an empty directory, as if its volume were not mounted. The cluster must reject it. */
   isUnmounted = false
   /** Whether the cluster has removed this node, after which it may refuse to run. */
   isRemoved: () => boolean = () => false
@@ -163,7 +166,7 @@ export class SimNode {
     this.#simulation.after(WATCH_MS, () => this.watch())
   }
 
-  /** Puts a spare into service. */
+  /** Starts this spare node, which joins the cluster through the `seeds` nodes. */
   join(seeds: readonly number[]): void {
     this.#seeds = seeds
     this.service = 'in'
@@ -198,7 +201,7 @@ export class SimNode {
       observer: {
         ...this.#invariants.observer(this.id, start),
         follows: (metadata) => {
-          // The observer's type shows only the reading half of the node's controller.
+          // The observer exposes only a read-only type, so cast it to the full `MetadataView`.
           this.metadata = metadata as MetadataView
           this.#tiers?.follow(metadata)
           if (this.#begun === 'today') this.#invariants.follow(metadata)
@@ -223,7 +226,10 @@ export class SimNode {
     this.#simulation.network.renumber(this.host.name, lagMs)
   }
 
-  /** Version 0.1.0 does not wait until its host name resolves to its own address. */
+  /**
+   * The node's listen address. With changing addresses, version 0.1.0 must listen on 0.0.0.0, because it does not wait for its host
+   * name to resolve.
+   */
   get #listensOn(): { readonly host: string; readonly advertisedHost?: string } {
     const { moves, release } = this.#plan
     const { name } = this.host
@@ -260,7 +266,7 @@ export class SimNode {
       'chronik.cluster.encryption': this.#encryption(),
       'chronik.stop.wait.ms': String(this.#plan.stopWaitMs),
     }
-    // Version 0.1.0 has none of these configs.
+    // Omit the newer configs for version 0.1.0, which does not know them.
     const isRecent = this.#begun === 'today' || this.#plan.release !== FIRST_RELEASE
     const knowsDelay = isRecent && upgradeDelayMs !== undefined
     return {
@@ -303,7 +309,7 @@ export class SimNode {
     this.#noteDeath()
   }
 
-  /** Corrupts the journal, which the next start detects. The node must be up, because one that has not joined has nothing to lose. */
+  /** Kills the node and corrupts its journal, which the next start detects. Does nothing unless the node is up. */
   damageJournal(chance: Prng): void {
     if (this.wiped || !this.isUp) return
     this.host.kill()
@@ -360,7 +366,7 @@ export class SimNode {
         up.map(({ nodeId }) => nodeId),
       )
     }
-    // The process exits anyway if the shutdown takes too long, for instance on a slow disk.
+    // Kill the process if the graceful stop takes too long, as it may on a slow disk.
     const late = new Promise<void>((resolve) => this.#simulation.after(STOP_MS_MAX, resolve))
     await Promise.race([chronik.stop(), late])
     if (!this.runs(starts)) return

@@ -63,11 +63,11 @@ export interface PlanOverrides {
   readonly builds?: BuildCount | undefined
 }
 
-/** Conditions that a planted bug needs in order to show, and that most seeds lack. */
+/** Conditions to force in a seed's plan, because a planted bug appears only under them. */
 export interface PlanConditions {
   /** Faults are drawn only from this list, and at least one is planned. */
   readonly faults?: readonly AnyFaultName[]
-  /** Faults are aimed at these moments, instead of the features' own. */
+  /** The client steps that trigger aimed faults, overriding those that the features define. */
   readonly moments?: readonly string[]
   /** Damage faults that replace the seed's random choice. */
   readonly damages?: readonly DamageFaultName[]
@@ -128,13 +128,13 @@ export interface Plan {
   readonly builds: readonly Build[] | undefined
   /** The release that the `released` nodes run. */
   readonly release: Release | undefined
-  /** When all nodes are upgraded. A release that lacks the features under test can't stay in the cluster during the faults. */
+  /** When the remaining released nodes are upgraded. This must be before the faults if the release lacks the features under test. */
   readonly upgrade: 'before faults' | 'after faults' | undefined
-  /** Whether the latest feature level is required right after the faults. Otherwise a feature requires it when it has finished. */
+  /** Whether the cluster must reach the latest feature level right after the fault phase, rather than at the end of the run. */
   readonly needsLatestLevel: boolean
   /** The delay between the last node's upgrade and the rise of the feature level, which rules out a rollback. -1 means never. */
   readonly upgradeDelayMs: number | undefined
-  /** How long a stopping node may wait until the others can do without it. */
+  /** The maximum duration of a controlled shutdown (`chronik.stop.wait.ms`). */
   readonly stopWaitMs: number
   /** The encryption policy between nodes. With `changing`, a node uses a different policy at each start. */
   readonly encryption: Encryption | 'changing'
@@ -172,19 +172,19 @@ export interface Plan {
   /** Whether the nodes are cleanly restarted before the final read. */
   readonly lastStop: boolean
   /**
-   * Whether, instead of `lastCut` and `lastStop`, two disks are lost at once and an operator accepts the loss. Every topic then has
-   * three replicas, and no damage is injected, because the last replica could not be healed.
+   * Whether the run ends with two disks lost at once and an operator accepting the loss, instead of `lastCut` and `lastStop`. Every
+   * topic then has three replicas, and no other corruption is injected, because the last replica could not be repaired.
    */
   readonly lastLoss: boolean
-  /** Broker configs that version 0.2.0 has too. */
+  /** Broker configs for all nodes. Version 0.2.0 must support each of them. */
   readonly commonConfigs: Readonly<Record<string, string>>
   /** The features' broker configs, for the builds that have those features (`hasFeatures`). */
   readonly configs: Readonly<Record<string, string>>
 }
 
 /**
- * A seed's CPU cost comes from its clients, and most bugs show around a fault regardless of the load. So most seeds have slow
- * clients, which allows more seeds to run. Some seeds are busy, for bugs that need load.
+ * The factors to choose from for lengthening client pauses. Most seeds get slow clients, which cost less CPU time and still expose
+ * most bugs. A few get busy clients, for bugs that need load.
  */
 const LEISURE = [1, 3, 3, 3, 3, 5, 5, 5] as const
 
@@ -269,7 +269,7 @@ export function withConfigs(plan: Plan, configs: Plan['configs']): Plan {
   return { ...plan, configs: { ...plan.configs, ...configs } }
 }
 
-/** Read once, because a planted bug changes it. */
+/** Captured at load time, because a planted bug modifies `Level.MEMBERSHIP`. */
 const FEATURES_LEVEL = Level.MEMBERSHIP
 
 /** Whether the release has transactions, the newer groups and membership changes, so that its nodes can serve those features. */
@@ -294,7 +294,7 @@ function planFaults(chance: Prng, nodes: number, full: boolean, only?: readonly 
     .map((fault, index) => ({ ...fault, index }))
 }
 
-/** Plans damage faults, in some of the seeds that have other faults. */
+/** Plans faults that corrupt or wipe a disk. Only some seeds have them. */
 function planDamages(
   chance: Prng,
   nodes: number,
@@ -324,7 +324,7 @@ function planBuilds(chance: Prng, nodes: number, wanted?: BuildCount): Build[] |
   return Array.from({ length: nodes }, () => (chance.chance(released) ? 'released' : 'today'))
 }
 
-/** Plans upgrades and downgrades so that each has a node to change, unless other faults interfere. */
+/** Plans upgrade and downgrade faults, tracking each build's node count so that every fault has a node to switch. */
 function planUpgrades(chance: Prng, builds: readonly Build[], full: boolean, from: number): PlannedFault[] {
   const count = full ? chance.between(2, 8) : chance.between(1, 3)
   let released = builds.filter((build) => build === 'released').length
@@ -340,7 +340,7 @@ function planUpgrades(chance: Prng, builds: readonly Build[], full: boolean, fro
     })
 }
 
-/** Plans graceful stops. Their indices are far above those of the other faults, which are therefore unaffected. */
+/** Plans graceful stops. They use a separate index range, so that adding them does not change the other faults' random choices. */
 function planStops(chance: Prng, full: boolean): PlannedFault[] {
   const count = chance.between(0, full ? 4 : 1)
   return Array.from({ length: count }, (_, i) => ({
@@ -370,10 +370,7 @@ function planDisks(chance: Prng, nodes: number, all = chance.pick([1, 1, 10, 60]
   return Array.from({ length: nodes }, () => (nodes === 1 ? 1 : chance.chance(0.2) ? chance.pick([1, 20, 100]) : all))
 }
 
-/**
- * Storage options with frequent writebacks, because a segment is sealed only when more is written to it, and only sealed ones are
- * tiered.
- */
+/** Returns storage options that write back often, so that segments are sealed early and become eligible for tiering. */
 export const planSegmentSealing = (chance: Prng): Plan['storage'] => ({
   writebackBytes: chance.pick([2, 8, 8]) * KIB,
   idleWritebackMs: chance.pick([100, 300, 1_000]),

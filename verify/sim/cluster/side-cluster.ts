@@ -1,5 +1,5 @@
-// A cluster that belongs to one feature, such as the destination of a link. The Raft invariants do not watch it, because a feature may
-// wipe, clone or roll back its disks.
+// A secondary cluster owned by one feature, such as the destination of a link. Raft invariants are not checked on it, because the
+// feature may wipe, clone or roll back its disks.
 
 import type { Cluster } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'

@@ -43,13 +43,13 @@ export const CLUSTER_FAULTS = [
 ] as const
 export type ClusterFaultName = (typeof CLUSTER_FAULTS)[number]
 
-/** Faults that destroy data permanently. They hit only one node per seed, so the others can make up for the loss. */
+/** Faults that destroy data permanently. They hit only one node per seed, so the other replicas can restore the data. */
 export const DAMAGE_FAULTS = [
   /** A node returns with an empty disk, and the cluster must reject it. */
   'wipe',
   /** A bit flips in a segment or a snapshot. */
   'bit-flip',
-  /** A bit flips in the journal. The node exits, and restarts empty as a suspect. */
+  /** A bit flips in the journal. The node exits, and restarts empty, marked as having possibly lost acknowledged data. */
   'journal-damage',
   /** The operator replaces a node's disk and declares that at its start. The node copies everything from the others. */
   'new-disk',

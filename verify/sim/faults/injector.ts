@@ -61,7 +61,7 @@ export class FaultInjector {
 
   #strike(name: AnyFaultName, targets: FaultTargets, chance: Prng): void {
     if (this.#healed) return
-    // A single node may not have grown yet. A rolling restart works on one node too, and is its only clean restart.
+    // Skip multi-node faults while the cluster has only one node. A rolling restart is exempt, because it also works on one node.
     const needsPeers = Object.hasOwn(CLUSTER_FAULT_ACTIONS, name) && name !== 'rolling-restart'
     if (targets.nodes.length < 2 && needsPeers) return
     const { simulation } = targets
@@ -91,7 +91,7 @@ export class FaultInjector {
       node.host.onDiskStep = undefined
       node.host.faults.clear()
       node.host.files.capacityBytes = Number.MAX_SAFE_INTEGER
-      // The effects of the last disk fault may still surface for a moment.
+      // Keep tolerating node failures for another second, because the last disk fault may still take effect.
       simulation.after(1_000, () => node.diskFaults.clear())
     }
     simulation.network.heal()
@@ -161,7 +161,7 @@ function diskFull({ simulation, node }: FaultTargets, chance: Prng): void {
   files.capacityBytes = files.usedBytes + chance.pick([0, 4096, 1 << 20])
   simulation.after(chance.between(200, 3_000), () => {
     files.capacityBytes = Number.MAX_SAFE_INTEGER
-    // A start that began while the disk was full may still fail because of it.
+    // Keep tolerating node failures for another second, because a start that began on the full disk may still fail.
     simulation.after(1_000, () => node.diskFaults.delete(fault))
   })
 }

@@ -1,5 +1,5 @@
-// Corrupts a simulated node's journal as a failing disk would, in data that later frames prove to have been durable. Also reads a
-// disk's directory id before the disk is replaced.
+// Corrupts a simulated node's journal at a position that was already durable, so that recovery can't mistake it for a torn write.
+// Also reads a disk's directory id before the disk is replaced.
 
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
@@ -7,7 +7,7 @@ import { pickCorruptionTarget, type FileBytes } from '../../../src/storage/recov
 
 const BIT = 4
 
-/** Returns false if there is nothing to corrupt yet. */
+/** Flips a bit in the node's journal. Returns false if there is no durable data to corrupt yet. */
 export function damageSimJournal(host: SimHost, directory: string, chance: Prng): boolean {
   const files = host.files.files().filter(({ path }) => path.startsWith(`${directory}/`))
   const bytesOf = (wanted: (path: string) => boolean): FileBytes[] =>

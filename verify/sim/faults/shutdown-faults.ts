@@ -4,7 +4,7 @@ import type { Prng } from '../../../src/env/sim/prng.ts'
 import { shuffled } from './cluster-faults.ts'
 import type { FaultTargets, FaultAction } from './injector.ts'
 
-/** Graceful stop faults, used only if nodes delay their shutdown until the others can do without them. */
+/** Graceful stop faults, used only in seeds that enable controlled shutdown. */
 export const STOP_FAULTS = [
   /** Stops two or more nodes, possibly all. */
   'stop-some',

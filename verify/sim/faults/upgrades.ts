@@ -18,7 +18,7 @@ export const BUILD_FAULTS = [
   'downgrade',
   /** Upgrades each node in turn, once the previous one is up and, in most cases, the cluster is healthy. */
   'rolling-upgrade',
-  /** Downgrades each node in the same way. */
+  /** Downgrades each node in turn, like `rolling-upgrade`. */
   'rolling-downgrade',
 ] as const
 export type BuildFaultName = (typeof BUILD_FAULTS)[number]
@@ -38,7 +38,7 @@ const GOOD_ORDER_MS_MAX = 3_000
 const DRAINED_MS_MAX = 1_000
 /** How long the feature level may take to rise, in addition to the configured delay. */
 const RISEN_MS_MAX = 10_000
-/** How long to wait for a response, because the node may have died. */
+/** The timeout of an admin command, whose node may have died. */
 const ANSWER_MS_MAX = 1_000
 
 type Operated = Pick<FaultTargets, 'simulation' | 'nodes' | 'leaders' | 'later'>
@@ -76,7 +76,7 @@ export async function requireLatestLevel(world: World): Promise<void> {
   if (nodes.some(({ wiped }) => wiped)) return
   const later = (delayMs: number, run: () => void): void => simulation.after(delayMs, run)
   const operated = { simulation, nodes, leaders: () => [], later }
-  // A node that is being removed may be switched off during the wait.
+  // Ignore retired nodes, because a node that is being removed may be switched off during the wait.
   const levels = (): number[] => nodes.filter(({ service }) => service !== 'retired').map(({ level }) => level)
   const isLatest = (): boolean => levels().every((level) => level === KNOWN_LEVELS.max)
   const rise = async (): Promise<void> => {
@@ -92,7 +92,7 @@ export async function requireLatestLevel(world: World): Promise<void> {
   world.report({ name: 'not-upgraded', where: 'the cluster', text })
 }
 
-/** Resolves when every node has been changed. Never resolves if the fault phase ends first. */
+/** Switches the nodes to `build` one at a time. The promise never resolves if the fault phase ends first. */
 async function changeInTurn(operated: Operated, chance: Prng, build: Build): Promise<void> {
   for (const node of shuffled(operated.nodes, chance)) {
     const drains = chance.chance(0.5)
@@ -129,7 +129,7 @@ async function reached({ simulation, later }: Operated, holds: () => boolean, wi
   }
 }
 
-/** The condition that `chronik cluster wait` waits for. */
+/** Whether the cluster is healthy, by the same criteria as `chronik cluster wait`. */
 function isInGoodOrder(nodes: readonly SimNode[]): boolean {
   const admin = nodes.find(({ isUp }) => isUp)?.admin
   if (admin === undefined) return false

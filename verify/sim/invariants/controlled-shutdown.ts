@@ -31,7 +31,7 @@ export class ShutdownWatch {
   goes(id: number, up: readonly number[]): void {
     const { nodes, waitMs, nowMs, report } = this.#options
     const toldMs = this.#told.get(id)
-    // After its maximum wait the node may stop regardless. One millisecond allows for the rounding of simulated time.
+    // Skip the check once the maximum wait has passed, because the node may then stop regardless. Allow 1 ms for rounding.
     if (toldMs === undefined || nowMs() - toldMs >= waitMs - 1) return
     const staying = up.filter((other) => !this.#gone.has(other))
     this.#gone.add(id)

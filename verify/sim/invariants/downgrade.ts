@@ -25,8 +25,8 @@ export class DowngradeWatch {
   }
 
   /**
-   * Whether a rollback is still possible, judging by the nodes that are up. If none of them knows better, the released build's own
-   * refusal reveals it. This is polled, so that it notes the time of the change.
+   * Returns true until a node is seen at a feature level that the released build does not support. Poll it, so that the time of that
+   * change is recorded.
    */
   isOpen(): boolean {
     if (this.#closedMs === undefined && this.#nodes().some((node) => node.level > this.#level)) {
@@ -36,9 +36,8 @@ export class DowngradeWatch {
   }
 
   /**
-   * Called when a released node that began at `begunMs` fails to start or exits. Returns true if that is a legitimate refusal of a
-   * later level, after which the node continues with the current build. It is not legitimate if the node had been running long before
-   * the level rose, because the others should have known.
+   * Called when a released node that started at `begunMs` fails. Returns true if it legitimately refused a newer feature level. A
+   * refusal is a bug if the node had been running long before the level rose, because its presence should have blocked the rise.
    */
   isRefused(problem: Problem, begunMs: number): boolean {
     if (!REFUSAL.test(problem.text)) return false
@@ -47,7 +46,10 @@ export class DowngradeWatch {
     return this.#closedMs === undefined || this.#closedMs - begunMs < NOTICED_MS_MAX
   }
 
-  /** Once all nodes are up, checks that any refusal was justified: the feature level, which never falls, must exceed the release's. */
+  /**
+   * Reports a problem if a released node refused to run although the feature level never exceeded what it supports. Call it once all
+   * nodes are up.
+   */
   check(report: (problem: Problem) => void): void {
     const refused = this.#refused
     if (refused !== undefined && this.#nodes().every((node) => node.level <= this.#level)) {

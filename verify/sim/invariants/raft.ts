@@ -38,7 +38,7 @@ interface GroupFacts {
   readonly leaders: Map<number, { readonly node: number; readonly incarnation: number }>
   /** The highest log start offset that any replica ever had. */
   logStart: number
-  /** The highest position that any replica ever knew to be committed, and the epochs below it. */
+  /** The highest position that any replica has known to be committed. */
   committed: Position
   epochs: EpochStart[]
   readonly seen: Map<number, Seen>
@@ -166,7 +166,7 @@ export class RaftInvariants {
       return
     }
     if (before.term === term && before.votedFor === votedFor) return
-    // A suspect replica knows that it may have lost state, and so promises nothing (law R5).
+    // Skip replicas that know that they may have lost data, because their earlier votes and terms may be gone (law R5).
     if (!group.raft.suspect) {
       if (term < before.term) {
         const text = `its durable term went from ${before.term} back to ${term}`
@@ -174,9 +174,9 @@ export class RaftInvariants {
       } else if (
         term === before.term &&
         before.votedFor !== undefined &&
-        // A replica that is created from a tombstone has spent its vote on itself.
+        // A replica that is re-created after deletion records a vote for itself, which is harmless.
         !(isOpening && votedFor === node) &&
-        // A healed replica may record a vote for the epoch's existing leader, which cannot elect a second one.
+        // A repaired replica may record a vote for the term's existing leader, which cannot elect a second one.
         facts.leaders.get(term)?.node !== votedFor
       ) {
         const now = votedFor === undefined ? 'nobody' : `node ${votedFor}`
@@ -188,7 +188,7 @@ export class RaftInvariants {
     before.votedFor = votedFor
   }
 
-  /** Checks law R2: whatever a message promises is durable before it is sent. */
+  /** Checks law R2: a vote or acknowledgement must be durable before the message that reports it is sent. */
   #checkPromise(node: number, group: ObservedGroup, to: number, message: Message): void {
     const { durable, durableHardState } = group.stored
     const { term, votedFor } = durableHardState
@@ -216,7 +216,7 @@ export class RaftInvariants {
       this.#fail('two-leaders', node, group, `leads epoch ${term}, as ${other} did`)
     }
     facts.leaders.set(term, { node, incarnation })
-    // Late votes may still elect a leader of a superseded epoch. That is harmless, because it can commit nothing.
+    // Skip a leader of an already superseded epoch. Late votes can elect one, but it can't commit anything.
     if (facts.committed.epoch >= term) return
     const missing = this.#missing(facts, group)
     if (missing !== undefined) {
@@ -281,7 +281,10 @@ export class RaftInvariants {
   }
 }
 
-/** Whether the log may be reset, because the replica is a suspect or missed tombstones that were since removed (laws R5 and R10). */
+/**
+ * Whether the replica is allowed to reset its log: it may have lost data, or it missed tombstones that were since compacted (laws R5
+ * and R10).
+ */
 function beginsAnew(facts: GroupFacts, suspect: boolean, { commit }: Seen): boolean {
   const removed = [...facts.seen.values()].map((one) => one.group.stored.tombstonesRemovedBelow)
   return suspect || commit.offset < Math.max(...removed)
@@ -291,7 +294,7 @@ export function formatPosition({ epoch, offset }: Position): string {
   return `(${epoch}, ${offset})`
 }
 
-/** Describes the first committed epoch start, from the replica's first epoch up to `below`, that the replica lacks or has elsewhere. */
+/** Compares the replica's epoch start offsets with the committed ones up to `below`, and describes the first mismatch. */
 function differing(mine: readonly EpochStart[], committed: readonly EpochStart[], below: Position): string | undefined {
   const first = mine[0]?.epoch ?? Infinity
   for (const { epoch, start } of committed) {

@@ -25,7 +25,7 @@ interface InForce {
 type Alive = (node: number, start: number) => boolean
 
 export class TierWatch {
-  /** Other clusters or a backup use the bucket too, so objects outside this cluster's folder are not its orphans. */
+  /** Whether other clusters or a backup share the bucket. If so, objects outside this cluster's folder do not count as orphans. */
   isShared = false
   readonly #store: SimS3
   readonly #invariants: RaftInvariants
@@ -34,7 +34,7 @@ export class TierWatch {
   #image: MetadataImage | undefined
   readonly #inForce = new Map<LogId, InForce>()
   readonly #everTieredTopics = new Set<string>()
-  /** Topics that had a manifest in the bucket when a node started, so that its uploader may have forgotten it. */
+  /** Topics that already had a manifest in the bucket when a node started. The restarted uploader may not know about that manifest. */
   readonly #interruptedTopics = new Set<string>()
 
   constructor(store: SimS3, invariants: RaftInvariants, report: (problem: Problem) => void) {
@@ -54,7 +54,7 @@ export class TierWatch {
     return [...this.#inForce.values()].reduce((sum, { segments }) => sum + segments.length, 0)
   }
 
-  /** Called at each start of a node. */
+  /** Starts tracking a node's metadata. Called each time the node starts. */
   follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
     for (const key of this.#store.server.objects.keys()) {
       if (isManifest(key)) this.#interruptedTopics.add(key.split('/')[2]!)
@@ -156,7 +156,7 @@ export class TierWatch {
     const image = this.#image
     if (image === undefined) return
     for (const { id, logStart: seenStart, replicas } of this.#invariants.replicas(alive)) {
-      // A log start moves in the store some time after the Raft step that the invariants saw.
+      // Take the higher of Raft's and storage's log start offsets, because the two are updated at different times.
       const logStart = Math.max(seenStart, ...replicas.map(({ group }) => group.stored.logStart))
       for (const { node, group } of replicas) {
         const { localStart } = group.stored
@@ -188,7 +188,8 @@ export class TierWatch {
       const [, topicId = '', partition = ''] = name.split('/')
       // Before a partition has a manifest, an orphan can't be distinguished from an upload that the first manifest will reference.
       const isEarly = image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
-      // A first upload that was complete but never committed looks like a lost topic's last copy (`OrphanCheckOptions.sparesTopics`).
+      // Excuse a topic's uncommitted first upload. Cleanup keeps it, because it could be the last copy of a lost topic
+      // (`OrphanCheckOptions.sparesTopics`).
       const isSpared = this.#interruptedTopics.has(topicId) && !this.#everTieredTopics.has(topicId)
       if (!ledTo.has(name) && !isEarly && !isSpared) yield name
     }

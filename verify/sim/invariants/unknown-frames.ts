@@ -1,5 +1,5 @@
-// Checks that no node receives a frame that its build does not know. Clients would not reveal this, because the receiver only closes
-// the session and the nodes reconnect. The check uses the reason that every build logs when a session ends.
+// Checks that no node receives a frame type that its build does not know. The receiver would just reconnect, unnoticed by clients, so
+// the check watches the log for the disconnect reason.
 
 import type { Env, Logger } from '../../../src/env/env.ts'
 

@@ -27,7 +27,7 @@ export async function runBatch(
     operations += summary.operations
     acknowledged += summary.acknowledged
     faults += summary.faults
-    // A single regression seed of another profile can't reach all counters of that profile.
+    // Count coverage only for seeds of the requested profile, not for regression seeds of other profiles.
     const reached = task.mode === last?.mode ? summary.coverage : {}
     for (const [name, count] of Object.entries(reached)) coverage[name] = (coverage[name] ?? 0) + count
     const again = twice ? await pool.run(task) : summary

@@ -8,7 +8,7 @@ export interface BugSearch {
   readonly bug: Bug
   /** The first seed to try. */
   readonly task: SeedTask
-  /** Only a finding whose `name: where: text` matches counts. */
+  /** If set, only a problem whose `name: where: text` matches this pattern counts as detecting the bug. */
   readonly finding?: RegExp | undefined
 }
 

@@ -8,9 +8,8 @@ import type { Summary, SeedTask } from './summary.ts'
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url))
 const STDIO: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc']
 /**
- * V8 flags for the workers. A seed's objects die young, so a large young generation makes collections rarer and cheaper, and the
- * memory of simulated disks should not trigger any. Each process has only one core, so parallel collection would cost more without
- * finishing sooner.
+ * V8 flags that reduce garbage collection cost in the workers. A large young generation suits the short-lived objects of a seed.
+ * Parallel collection is off, because each worker has only one core.
  */
 const EXEC_ARGV = [
   ...process.execArgv,

@@ -15,7 +15,7 @@ import { World } from '../world/world.ts'
 import { planSeed } from './plan-seed.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
 
-/** A feature's own faults may outlast the plan's. */
+/** How much longer than planned the fault phase may last while features finish their own faults. */
 const OVERTIME_MS_MAX = 80_000
 
 export async function runSeed(options: SeedOptions): Promise<SeedResult> {
@@ -31,7 +31,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
     if (counters.includes('installs')) world.instrument(countInstalls(world))
     const runs = features.map((feature) => feature.create(world))
     if (bug?.plant !== undefined) world.instrument(bug.plant(bugChance))
-    // A planted bug that names a missing method has thrown before this point, so it is not mistaken for a finding.
+    // Report any error from the run as a finding. Errors in planting the bug were thrown earlier and do not count.
     await play(world, runs).catch((error: unknown) => {
       world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
     })

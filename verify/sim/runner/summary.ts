@@ -6,10 +6,10 @@ import type { Bug } from '../world/bug.ts'
 import type { Problem } from '../world/problems.ts'
 import type { OmittableFault } from '../world/world.ts'
 
-/** How often each interesting thing happened. A zero shows that a run proves nothing about it. */
+/** How often each counted event occurred. A zero means that the run never exercised that case. */
 export type Coverage = Readonly<Record<string, number>>
 
-/** A seed as the command line names it. */
+/** The command-line options that identify one simulation run. */
 export interface SeedTask {
   readonly seed: number
   readonly mode: ProfileName
@@ -43,7 +43,7 @@ export interface Summary {
 export interface SeedResult extends Summary {
   /** The planned faults, which `--without` can omit. */
   readonly planned: readonly OmittableFault[]
-  /** What happened, line by line. */
+  /** A chronological log of the run's events. */
   readonly story: readonly string[]
 }
 

@@ -5,7 +5,7 @@ const TICKS = 60
 /** Calls `then` after about `ms`. Returns a function that cancels the watchdog. */
 export function startWatchdog(ms: number, then: () => void): () => void {
   let left = TICKS
-  // However long the process was suspended, only one overdue tick fires.
+  // Count interval ticks instead of elapsed time, because a suspension of any length adds only one tick.
   const timer = setInterval(() => {
     left -= 1
     if (left > 0) return

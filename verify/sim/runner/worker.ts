@@ -5,11 +5,11 @@ import { BUGS } from '../profiles.ts'
 import { runSeed } from './run.ts'
 import { summarize, type SeedTask } from './summary.ts'
 
-// Capturing stacks is slow, and most errors are expected ones. Running a failed seed alone reproduces its error with the stack.
+// Disable stack traces, which are slow to capture for the many expected errors. Rerun a failed seed alone to get its stack.
 Error.stackTraceLimit = 0
 
-// Nearly all of the product runs here, but little of it is hot. V8 would spend a fifth of the first seeds' time in TurboFan, and gain
-// less than that. Other V8 versions may not know the flag.
+// Raise V8's threshold for optimizing a function, because compiling rarely used code costs more than it saves. Other V8 versions may
+// not know this flag.
 if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-count-for-turbofan=15000')
 
 process.on('message', (task: SeedTask) => {

@@ -1,4 +1,4 @@
-// Planted bugs name the product's files, classes and methods. Importing and planting each one fails if a name is stale.
+// Plants every bug once, to catch references to product files, classes or methods that no longer exist.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -26,31 +26,31 @@ export interface Feature {
   readonly bugs: readonly Bug[]
   /** Coverage counters. A long run fails if one stays at zero. */
   readonly counters?: readonly string[]
-  /** The moments that its clients reach (`World.reach`), at which faults can be aimed. A repeated one is drawn more often. */
+  /** The labelled client steps (`World.reach`) that can trigger faults. Repeating a label makes it more likely to be chosen. */
   readonly moments?: readonly string[]
-  /** The released builds that the feature can run alongside: all, or those that the aimed plan draws. By default none. */
+  /** The released versions that this feature can run alongside: `all`, or only `recent` ones (0.2.0 and later). The default is none. */
   readonly releases?: 'all' | 'recent'
   /** Set if the feature can also run without the main cluster, on its own clusters. */
   readonly isStandalone?: true
   readonly needs?: SeedConstraints
   /** Broker configs of the main cluster. */
   configs?(spec: SeedSpec): Readonly<Record<string, string>>
-  /** Overrides the cluster for which the profile's plan is drawn, for a feature whose `plan` then sets the nodes and builds. */
+  /** Overrides the node count and builds used to draw the initial plan. The feature's `plan` hook can then set the real ones. */
   wants?(spec: SeedSpec): PlanOverrides
-  /** Changes the main cluster's plan, for example to add faults. `chance` has drawn the plan so far. */
+  /** Adjusts the main cluster's plan, for example to add faults. `chance` is the random generator that produced the plan. */
   plan?(plan: Plan, chance: Prng, spec: SeedSpec): Plan
   /** Called before any node starts, so it can install invariants (`World.instrument`). */
   create(world: World): FeatureRun
 }
 
 /**
- * One feature in one seed. The runner calls each hook on every feature before it goes on to the next hook, in the order below. A finding
- * ends the seed. From `heal` on, features take turns, and each lets virtual time pass itself (`World.stage`).
+ * The hooks of one feature during one seed. The runner calls each hook on all features before the next hook, in the order below, and
+ * stops at the first problem. From `heal` on, features run one at a time and advance simulated time themselves (`World.stage`).
  */
 export interface FeatureRun {
-  /** The runner creates these in the main cluster, and other features use them: the link copies them, for example. */
+  /** The feature's topics. The runner creates them in the main cluster, where other features, such as the link, may use them too. */
   readonly topics?: readonly FeatureTopic[]
-  /** Groups with offsets in those topics. */
+  /** The feature's groups that have offsets in `topics`. */
   readonly groups?: readonly FeatureGroup[]
   /** Set if the feature's checker needs a complete history, so that a finding does not end the seed. */
   readonly runsToEnd?: true
@@ -71,7 +71,7 @@ export interface FeatureRun {
 }
 
 export interface FeatureTopic extends NewTopic {
-  /** All its values come from `builderOf`, so the registry feature may turn on schema id validation. */
+  /** Set if all of the topic's values are built by `builderOf`, so that the registry feature may enable schema id validation on it. */
   readonly hasSchema?: true
 }
 

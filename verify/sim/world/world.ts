@@ -60,7 +60,7 @@ export class World {
   featureFaults = 0
   /** The number of delayed requests that `courier` has yet to deliver. */
   heldBack = 0
-  /** The schema id with which `builderOf` begins each value, once the registry feature has one. */
+  /** The schema id that prefixes each record value, once the registry feature has registered one. */
   schemaId: number | undefined
   readonly #without: ReadonlySet<number> | undefined
   readonly #undo: (() => void)[] = []
@@ -101,7 +101,7 @@ export class World {
     return (this.#courier ??= new Client(this, 'courier'))
   }
 
-  /** Returns the faults that were not left out, and lists them for `--shrink`. */
+  /** Filters out the faults that `--without` omits, and records the rest for `--shrink`. */
   keep<T extends OmittableFault>(faults: readonly T[]): T[] {
     const kept = faults.filter(({ index }) => this.#without?.has(index) !== true)
     this.planned.push(...kept)
@@ -144,8 +144,8 @@ export class World {
   }
 
   /**
-   * Runs `main` on a host of its own; an error that it throws is a finding. Faults strike the client only if it has `onCrash`, which is
-   * called some time after it was killed. The promise of a killed client never resolves, so that it is replaced only once.
+   * Runs `main` as a client on its own host, and reports any error that it throws. Faults can kill the client only if `onCrash` is
+   * given, which is then called after a delay. A killed client's promise never resolves.
    */
   spawn(role: string, main: (client: Client) => Promise<void>, onCrash?: () => void): Promise<void> {
     const client = new Client(this, `${role}.${++this.#serial}`)
@@ -166,7 +166,7 @@ export class World {
         .then(() => {
           this.exposed.delete(name)
           host.kill()
-          // A client that crashes itself runs on until its next I/O, and may reach its end.
+          // Do not resolve for a killed client, whose code may still run to completion because it only stops at its next I/O.
           if (!hasCrashed) resolve()
         })
     })
@@ -182,7 +182,7 @@ export class World {
     for (const fault of this.plan.aimed) this.simulation.after(fault.atMs, () => this.#armed.push(fault))
   }
 
-  /** Signals that a client has reached `moment` with this node, which triggers an aimed fault that waits for it. */
+  /** Signals that a client has reached the labelled step `moment` on this node, which triggers any fault waiting for that step. */
   reach(moment: string, nodeId: number): void {
     const fault = this.#armed.find((armed) => armed.moment === moment)
     const node = this.cluster.machines[nodeId - 1]

@@ -49,7 +49,7 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
 
   losses: async (_, { losses }, may) => {
     const all = requireControllerView(await losses.losses())
-    // A caller that may accept data loss must see every affected partition, just as ElectLeaders names them all.
+    // A caller that is authorized to accept data loss sees every affected partition, as it would with ElectLeaders.
     if (may(AclOperation.alter, AclResource.cluster, CLUSTER_RESOURCE_NAME)) return all
     return { ...all, partitions: all.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)) }
   },

@@ -6,7 +6,7 @@ import type { Handlers, ApiContext } from '../context.ts'
 import type { tierOperations } from '../operations/tiers.ts'
 import { raceTimeout } from '../../../env/retry.ts'
 
-/** Object store requests are retried for a minute, but CLI commands report the node as unresponsive after ten seconds. */
+/** Shorter than the CLI's 10 s timeout, so that a hanging object store is not reported as an unresponsive node. */
 const ANSWER_MS_MAX = 8_000
 
 export const tierHandlers: Handlers<typeof tierOperations> = {

@@ -85,7 +85,7 @@ export const transactionHandlers: Handlers<Operations> = {
     } catch (error) {
       if (!(error instanceof KafkaError) || !HAS_ENDED.includes(error.error)) throw error
       const now = await existing(here, transactionalId)
-      // The response to an earlier attempt may have been lost.
+      // The transaction has already ended. If it was aborted, report success: an earlier attempt may have aborted it and lost its response.
       if (now.startTimeMs !== startTimeMs || !now.state.endsWith('Abort')) {
         throw notAborted(now, startTimeMs)
       }
@@ -101,7 +101,7 @@ export const transactionHandlers: Handlers<Operations> = {
     const { found, complete } = await transactionsOf(here, producerIds)
     const open = found.filter(({ state }) => UNFINISHED_TRANSACTION_STATES.includes(state))
     const rows = new Map(open.map((one) => [one.producerId, rowOf(here, one, may)]))
-    // Where the last stable offset has moved meanwhile, the coordinator may have described the producer's next transaction.
+    // Skip partitions whose last stable offset has advanced since, because the coordinator may have described a newer transaction.
     const stableNow = await fetchLastStableOffsets(here, held)
     const partitions = held.flatMap(({ topic, ...end }) => {
       const key = clientPartitionKey({ topic, partition: end.partition })
@@ -125,7 +125,7 @@ async function transactionsOf(
   here: ApiContext,
   producerIdFilters: readonly number[],
 ): ReturnType<typeof describeTransactionalIds> {
-  // An empty filter would list every id.
+  // Return early, because ListTransactions with an empty filter would list every transactional id.
   if (producerIdFilters.length === 0) return { found: [], complete: true }
   const { coordinators, complete } = await listTransactionalIds(here, { producerIdFilters })
   const described = await describeTransactionalIds(here, [...coordinators.keys()], coordinators)

@@ -13,7 +13,7 @@ export const RECORDS_MAX = 500
 export const RECORDS_RESPONSE_BYTES_MAX = 4 * MIB
 /** The maximum number of bytes that one request scans. */
 export const SCAN_BYTES_MAX = 32 * MIB
-/** The maximum number of records plus headers in one batch. Each becomes an object, and a few compressed kilobytes can hold millions. */
+/** The maximum number of records plus headers in one batch. A few compressed kilobytes can expand to millions of objects. */
 export const BATCH_PARTS_MAX = 500_000
 export const SCAN_MS_MAX = 2_000
 /** The maximum total length of the decoded keys and values in one response. */

@@ -36,7 +36,7 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
     }
     if (isShareGroup && shareGroupIdProblem(groupId) !== undefined)
       return this.failed(request, ErrorCode.INVALID_GROUP_ID)
-    // Stale metadata would let a fenced link overwrite its successor's offsets.
+    // Catch up on metadata first, or a link process that has been fenced could overwrite the offsets of its replacement.
     if (!(await this.#catchUp())) return this.failed(request, ErrorCode.REQUEST_TIMED_OUT)
     const errors = new Map<Asked, number>(offsets.map((one) => [one, this.#check(context, one)]))
     const valid = offsets.filter((one) => errors.get(one) === ErrorCode.NONE)

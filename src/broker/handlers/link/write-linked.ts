@@ -21,7 +21,7 @@ export function writeLinkedHandler(services: Services, catchUp: () => Promise<bo
     const name = { topic: '', topicId: write.topicId, index: write.partition }
     const partition = findPartition(services, context, AclOperation.write, name)
     if (typeof partition === 'number') return linkedFailure(partition)
-    // The write may outlive the request, and with it the request's buffer.
+    // Tell the write once the request has timed out, because the request's buffer may then no longer be used.
     let isAnswered = false
     const written = partition.linked.write(write, catchUp, () => isAnswered)
     return withTimeout(services.deadlines, WAIT_MS_MAX, written, () => {

@@ -32,7 +32,7 @@ export class AlterPartitionReassignmentsHandler extends BrokerHandler<Request, R
       name,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...results[next++]! })),
     }))
-    // Clients look for another controller and retry only on a top-level error.
+    // Report NOT_CONTROLLER as a top-level error, because only then do clients look for another controller and retry.
     const isRetriable = results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
     if (isRetriable) return this.failed(request, ErrorCode.NOT_CONTROLLER)
     return { throttleTimeMs: 0, allowReplicationFactorChange, errorCode: ErrorCode.NONE, errorMessage: null, responses }

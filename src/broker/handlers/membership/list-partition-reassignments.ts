@@ -18,7 +18,7 @@ export class ListPartitionReassignmentsHandler extends BrokerHandler<Request, Re
 
   async handle(_context: RequestContext, request: Request): Promise<Response> {
     const { controller } = this.services
-    // Tools treat an empty list as completion, so it must include reassignments that another node has just accepted.
+    // Catch up on metadata first. Tools treat an empty list as completion, so a reassignment just accepted by another node must be listed.
     const { errorCode, errorMessage } = await controller.catchUp()
     if (errorCode !== ErrorCode.NONE) return { throttleTimeMs: 0, errorCode, errorMessage, topics: [] }
     const byTopic = Map.groupBy(moving(controller.image, request), ([topic]) => topic)

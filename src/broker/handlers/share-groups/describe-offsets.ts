@@ -19,7 +19,7 @@ type DescribedGroup = Response['groups'][number]
 type DescribedTopic = DescribedGroup['topics'][number]
 type DescribedPartition = DescribedTopic['partitions'][number]
 
-/** Each group may take a call to every partition of `__share_group_state`. */
+/** Limits concurrency, because describing one group may need an RPC to every partition of `__share_group_state`. */
 const CONCURRENT_GROUPS = 16
 
 export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Response> {
@@ -29,7 +29,7 @@ export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Res
     'and say why dead letters cannot be written (10004).'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    // Describe a whole group only once, so that a small request cannot multiply a large response.
+    // Drop repeated requests for all topics of a group, so that a small request cannot produce a huge response.
     const whole = new Set<string>()
     const asked = request.groups.filter(({ groupId, topics }) => {
       if (topics !== null) return true

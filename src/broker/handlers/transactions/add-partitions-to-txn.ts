@@ -20,7 +20,7 @@ type Needed = Pick<Services, 'authorizer' | 'transactions' | 'controller'>
 const FENCED_SINCE = 2
 const BATCHED_SINCE = 4
 const ABORTABLE_SINCE = 5
-/** Producers send one transaction per request. Each costs time in proportion to the partitions that it already has. */
+/** The most transactions in one request. Producers send only one, and each takes time in proportion to its number of partitions. */
 const TRANSACTIONS_MAX = 100
 
 export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> {
@@ -62,7 +62,8 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
     const denied = new Set(topics.map(({ name }) => name).filter((name) => !mayWrite(name)))
     const problemOf: ErrorOf = (topic, partition) => {
       const known = controller.image.topics.get(topic)
-      // No ACL lets a producer add an internal topic, which would put markers in a coordinator's log. Offsets use AddOffsetsToTxn.
+      // Producers may never add an internal topic, because markers would end up in a coordinator's log. For offsets they use
+      // AddOffsetsToTxn.
       const isReserved = known?.isInternal === true && !isBroker
       if (isReserved || denied.has(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
       const exists = known?.partitions[partition] !== undefined
@@ -70,7 +71,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
     }
     const hasProblem = (): boolean =>
       topics.some(({ name, partitions }) => partitions.some((index) => problemOf(name, index)))
-    // The client may know a new topic from a node whose metadata is ahead.
+    // Catch up on metadata before reporting an unknown partition, because the client may have learned of it from a more current node.
     if (denied.size === 0 && hasProblem()) await controller.catchUp()
     if (hasProblem()) {
       return (topic, partition) => problemOf(topic, partition) || ErrorCode.OPERATION_NOT_ATTEMPTED

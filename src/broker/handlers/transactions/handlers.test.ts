@@ -86,7 +86,7 @@ test('transactions are listed by pattern, duration and ACL', async (t) => {
   assert.deepEqual(await list({ transactionalIdPattern: 'app-.' }), ['app-1'])
   assert.deepEqual(await list({ durationFilter: 3_600_000 }), [])
   assert.equal(await list({ transactionalIdPattern: '(' }), 'INVALID_REGULAR_EXPRESSION')
-  // RE2's cost is proportional to the pattern's size, with repetitions expanded, times the id's length.
+  // Large patterns are rejected, because matching costs the pattern's size (with repetitions expanded) times the id's length.
   const tooLarge = 'INVALID_REGULAR_EXPRESSION'
   assert.equal(await list({ transactionalIdPattern: 'a{1000}'.repeat(9) }), tooLarge)
   assert.deepEqual(await list({ transactionalIdPattern: 'a{1000}' }), [])

@@ -18,7 +18,7 @@ type Listed = Response['transactionStates'][number]
 type Needed = Pick<Services, 'authorizer' | 'transactions' | 'env'>
 
 const STATES: ReadonlySet<string> = new Set([...STORED_TRANSACTION_STATES, 'PrepareEpochFence', 'Dead'])
-/** The cost of one id against the event loop budget of `Turns`. */
+/** The work charged to `Turns` for each id, which decides how often the listing yields to the event loop. */
 const STEPS_PER_ID = 0.1
 
 export class ListTransactionsHandler implements ApiHandler<Request, Response> {

@@ -41,7 +41,7 @@ export class WriteTxnMarkersHandler implements ApiHandler<Request, Response> {
         partitionIndexes.map((partition) => ({ producerId, producerEpoch, topic, partition })),
       ),
     )
-    // A commit marker that no coordinator decided would expose a part of a transaction.
+    // Reject commit markers: committing without the coordinator's decision could expose only part of a transaction.
     const commits = request.markers.some(({ transactionResult }) => transactionResult)
     if (commits || asked.length > PARTITIONS_MAX) return this.failed(request, ErrorCode.INVALID_REQUEST)
     const errors = await Promise.all(

@@ -132,7 +132,7 @@ export class Model {
       const records = sent.map((r, i) => ({ ...r, outcome, offset: known ? base + i : -1 }))
       this.#recorder.end(begun, { ...common, records })
     }
-    // Responses complete in random order, which says nothing about offsets. Some indeterminate writes never complete.
+    // Queue the response to complete later, in random order. Some indeterminate writes get no response at all.
     if (outcome !== 'indeterminate' || this.#chance.chance(0.5)) this.#open.push(answer)
   }
 

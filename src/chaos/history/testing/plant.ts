@@ -1,4 +1,4 @@
-// Plants one error per anomaly name in a correct history, to prove that the checker finds it.
+// Injects one error of each anomaly type into a correct history, to test that the checker finds it.
 
 import type { Prng } from '../../../env/sim/prng.ts'
 import type { AnomalyName } from '../anomaly.ts'
@@ -27,7 +27,7 @@ function same(a: SeenRecord, b: { readonly topic: string; readonly partition: nu
   return a.topic === b.topic && a.partition === b.partition
 }
 
-/** Picks an acknowledged record that is in the final read, and returns it with its produce and that read. */
+/** Picks an acknowledged record that appears in a final read. Returns the record, its produce operation and the final read. */
 function acknowledged(
   history: History,
   chance: Prng,
@@ -311,7 +311,7 @@ export const anomalyInjectors: Readonly<Partial<Record<AnomalyName, AnomalyInjec
   },
 }
 
-/** Omitting a record counts as a skip only if the final read has it, because otherwise it may be deleted or unknown. */
+/** True if the record is in the final read. Only then does the checker report dropping the record from a poll as a skip. */
 function canMiss(history: History, read: SeenRecord | undefined): boolean {
   return (
     read !== undefined &&

@@ -1,6 +1,6 @@
-// Reserves ports for tests that must know a server's address before it starts. Ports are reserved in blocks, and a process holds a block
-// by listening on that block's lock port until it exits. So no two callers get the same port, in one process or in several, even while
-// a test has its server stopped.
+// Reserves ports for tests that must know a server's address before it starts. Each block of ports has a lock port, and a process
+// reserves the block by listening on the lock port until it exits. No other test can get those ports, even while the server is
+// stopped.
 
 import { createServer } from 'node:net'
 import { isFree } from '../free-port.ts'
@@ -19,7 +19,7 @@ export async function freePorts(count: number): Promise<number> {
       firstBlock = block + 1
     } else if ((block + 1 - firstBlock) * BLOCK_PORTS >= count) {
       const first = FIRST_PORT + firstBlock * BLOCK_PORTS
-      // Another program may listen there, or a server that outlived its test.
+      // Check the ports too, because an unrelated program or a leftover test server may be using them.
       const ports = Array.from({ length: count }, (_, i) => first + i)
       if ((await Promise.all(ports.map(isFree))).every(Boolean)) return first
       firstBlock = block + 1

@@ -6,7 +6,7 @@ export type Trial = 'count' | 'spin' | 'grow' | 'throw'
 
 export const workerModuleUrl: string = import.meta.url
 
-/** Responds with the number of requests that its thread has seen. */
+/** The handler returns how many requests this thread has received. */
 export function loadWorkerHandler(): Promise<WorkerHandler<Trial, number>> {
   let count = 0
   const kept: number[][] = []

@@ -18,7 +18,7 @@ export interface AssignableMember {
 }
 
 export interface AssignorInput {
-  /** Where several members could equally well gain or lose a partition, the earlier one does. */
+  /** Members in tie-break order: when several could equally well gain or lose a partition, the first is chosen. */
   readonly members: readonly AssignableMember[]
   /** Returns the partition's current owner. A partition that its target member does not own yet can be moved at no cost. */
   readonly ownerOf: (topicId: string, partition: number) => string | undefined

@@ -7,7 +7,7 @@ export interface PoolShare {
   readonly member: { load: number }
   /** The number of the pool's partitions that the member gets. Initially, the number in its previous target assignment. */
   quota: number
-  /** How many of the pool's partitions in its previous target the member already owns. */
+  /** The number of this pool's partitions that are in the member's previous target assignment and that the member already owns. */
   owned: number
 }
 
@@ -18,8 +18,8 @@ export interface PoolQuotas {
 }
 
 /**
- * No new pass starts after this many shares were visited. It takes hundreds of overlapping subscriptions to reach the limit, and the
- * result is then slightly uneven.
+ * Limits the balancing work: no new pass starts after this many shares were visited. Reaching the limit takes hundreds of overlapping
+ * subscriptions and leaves the result slightly uneven.
  */
 const WORK_MAX = 500_000
 
@@ -28,7 +28,7 @@ const WORK_MAX = 500_000
  * could take one of them.
  */
 export function balanceQuotas(pools: readonly PoolQuotas[]): void {
-  // Pools with few subscribers have the least choice.
+  // Balance the pools with the fewest subscribers first, because they are the most constrained.
   const ordered = pools.toSorted((a, b) => a.shares.length - b.shares.length)
   let work = 0
   for (let changed = true; changed && work < WORK_MAX;) {
@@ -54,7 +54,10 @@ function isBalanced({ partitionCount, shares }: PoolQuotas): boolean {
 
 const loadElsewhere = ({ member, quota }: PoolShare): number => member.load - quota
 
-/** Raises all subscribers to the highest common load that the pool allows. The remainder goes where it moves the fewest partitions. */
+/**
+ * Distributes the pool's partitions so that the least loaded subscribers reach an equal load. Leftover partitions go preferably to
+ * members that already have them, to minimize movement.
+ */
 function fill({ partitionCount, shares }: PoolQuotas): void {
   const loads = Int32Array.from(shares, loadElsewhere).toSorted()
   let [count, total] = [0, partitionCount]

@@ -67,7 +67,7 @@ function targetOf({ input, changed }: Member): Assignment {
 
 function poolsOf(members: readonly Member[]): Pool[] {
   const subscriptions = [...Map.groupBy(members, ({ input }) => input.topics)]
-  /** The indexes of the subscriptions that have the topic. */
+  /** For each topic, the indexes of the `subscriptions` that include it. */
   const subscribedBy = new Map<AssignableTopic, number[]>()
   for (const [index, [topics]] of subscriptions.entries()) {
     for (const topic of topics) {

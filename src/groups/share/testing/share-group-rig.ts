@@ -26,7 +26,7 @@ interface StateOfDouble {
 
 export class ShareStateDouble implements ShareStatePort {
   readonly states = new Map<string, StateOfDouble>()
-  /** `before`: changes fail without effect. `after`: they take effect, and the response is lost. */
+  /** Makes changes fail: `before` they take effect, or `after` they do, as if the response were lost. */
   fails: 'before' | 'after' | undefined
   #held: Promise<void> | undefined
   #nowMs = 0

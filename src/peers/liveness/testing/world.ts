@@ -116,7 +116,7 @@ export class LivenessTestCluster {
       [b, a],
     ] as const) {
       this.#at(self, () => {
-        // After a reconnect, the new connection ends the old one instead.
+        // If the nodes have reconnected meanwhile, `transportUp` has already ended the old connection.
         if (this.connection(a, b) !== connection) return
         this.node(self).liveness.transportDown(asNodeId(peer))
       })

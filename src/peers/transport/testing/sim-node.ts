@@ -21,7 +21,7 @@ export const hostName = (nodeId: number): string => `n${nodeId}`
 export class SimNode {
   readonly nodeId: NodeId
   readonly host: SimHost
-  /** `up 2 boot`, `down 2 boot`, `room 2 lane`, in the order of the calls. */
+  /** The handler calls in order, as strings such as `up 2 <boot id>`, `down 2 <boot id>` and `room 2 <lane>`. */
   readonly heard: string[] = []
   readonly reasons: string[] = []
   readonly received: Received[] = []
@@ -110,7 +110,7 @@ export async function startCluster(simulation: Simulation, count: number): Promi
   for (const node of nodes) await node.start()
   await simulation.run({ until: () => allUp(nodes), untilMs: simulation.nowMs + 30_000 })
   assert(allUp(nodes), 'the cluster is up')
-  // The data lanes follow within a few round trips.
+  // Give the data lanes a few round trips to connect too.
   await simulation.run({ untilMs: simulation.nowMs + 50 })
   return nodes
 }

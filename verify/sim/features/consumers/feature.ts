@@ -18,7 +18,7 @@ type Protocol = 'classic' | 'consumer'
 
 const SLOTS = 3
 const FIRST_PARTITIONS = 3
-/** The operator prefers each protocol of a rollout for this long. */
+/** How long each step of a protocol migration lasts, during which new members prefer that step's protocol. */
 const ROLLOUT_STEP_MS = 1_000
 const ROLLOUTS: readonly (readonly Protocol[])[] = [
   ['consumer'],
@@ -56,7 +56,7 @@ class ConsumerWorkload implements FeatureRun {
   readonly #isCooperative: boolean
   #partitions = FIRST_PARTITIONS
   #startedMs = 0
-  /** The final check is over, so the members leave. */
+  /** True once the final check has finished, which tells the members to leave. */
   #isChecked = false
   #grown: Promise<void> | undefined
 
@@ -137,7 +137,7 @@ class ConsumerWorkload implements FeatureRun {
         if (client.misbehaves(0.005)) world.crash(client.name)
         if (!client.misbehaves(0.04)) continue
         client.note('pauses')
-        // Either the member races with its expiry, or its partitions have a new owner when it wakes up.
+        // Pause for about the session timeout or longer, so that the next commit races with the member's expiry or follows it.
         await client.sleep(SESSION_MS + client.chance.pick([client.chance.between(-120, 20), 600, 800]))
         await member.commit()
       }
@@ -147,7 +147,7 @@ class ConsumerWorkload implements FeatureRun {
     void world.spawn(`${protocol}-${slot}`, main, again).then(again)
   }
 
-  /** Counts the migrations, and requires that none loses an offset. */
+  /** Counts the group's protocol migrations, and checks that none of them loses a committed offset. */
   async #watch(client: Client): Promise<void> {
     let before: string | undefined
     while (this.#world.isFaulty) {

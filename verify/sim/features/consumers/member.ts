@@ -1,4 +1,5 @@
-// The base of both consumer protocols' members. They commit offsets for their partitions, which proves their ownership (`Tenure`).
+// The base class of classic and KIP-848 group members. Each member commits offsets, because an accepted commit proves that it still
+// owned the partition.
 
 import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
 import type { Client, Outcome } from '../../client/client.ts'
@@ -28,7 +29,7 @@ export abstract class Member {
   settledMs = -1
   protected readonly instanceId: string | null
   protected memberId = ''
-  /** The generation of a classic member, and the member epoch of any other. */
+  /** The generation id in the classic protocol, or the member epoch in the KIP-848 protocol. */
   protected epoch = 0
   readonly #ledger: GroupLedger
 
@@ -42,7 +43,7 @@ export abstract class Member {
   abstract step(): Promise<void>
   abstract leave(): Promise<void>
 
-  /** Commits offsets for the owned partitions. If the coordinator accepts them, that proves the member's tenures. */
+  /** Commits offsets for the owned partitions. A successful commit is recorded as proof that the member still owned them. */
   async commit(): Promise<void> {
     if (this.owned.size === 0) return
     const { world } = this.client

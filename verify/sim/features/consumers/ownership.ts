@@ -1,7 +1,6 @@
-// Tracks which member owned which partition when. A member may believe that it owns a partition long after it was fenced, so a tenure
-// only lasts from the receipt of the assignment to the sending of the member's last successful OffsetCommit for the partition. That
-// commit went through the coordinator's log, so at that time the member had not been fenced and the partition had not been
-// reassigned.
+// Tracks which member owned which partition, and when. A fenced member may still believe that it is the owner, so ownership (a
+// `Tenure`) counts only from receiving the assignment until sending the last successful OffsetCommit. The coordinator accepted that
+// commit, so the partition had not been reassigned by then.
 
 import type { Problem } from '../../world/problems.ts'
 
@@ -15,7 +14,7 @@ export interface Tenure {
 
 export interface Commit {
   readonly partition: number
-  /** Unique within a seed. */
+  /** The committed offset. Every commit in a seed uses a different one. */
   readonly offset: number
   readonly sentMs: number
   confirmedMs?: number

@@ -33,7 +33,7 @@ function isCompacted({ world }: LinkedPair, { topic }: TopicPartition): boolean 
   return topic === COMPACTED.topic || configs?.['cleanup.policy'] === 'compact'
 }
 
-/** Each replica compacts at its own pace, so only the latest value of each key is comparable. */
+/** Reduces a dump to the latest value of each key, so that logs can be compared however far each has been compacted. */
 function latestOf(dump: LogDump): LogDump {
   const latest = new Map(dump.records.filter(isData).map((record) => [record.key, { ...record, crc: 0 }]))
   return { ...dump, records: [...latest.values()].toSorted((a, b) => a.offset - b.offset) }
@@ -57,7 +57,7 @@ export async function findDifference(pair: LinkedPair): Promise<string | undefin
   for (const place of places) {
     const comparable = isCompacted(pair, place) ? latestOf : (dump: LogDump) => dump
     for (const isolation of ['read_uncommitted', 'read_committed'] as const) {
-      // Other features write transactions to their compacted topics, and each replica drops the aborted ones at its own pace.
+      // Skip read_uncommitted for other features' compacted topics, because the two clusters remove aborted records at different times.
       if (isolation === 'read_uncommitted' && comparable === latestOf && place.topic !== COMPACTED.topic) continue
       const original = comparable(await dumpLog(from, place, isolation))
       const copy = comparable(await dumpLog(to, place, isolation))
@@ -84,7 +84,10 @@ export function isPrefix(copy: LogDump, original: LogDump): boolean {
   return copy.end <= original.end && isDeepStrictEqual(copy.records.filter(shared), original.records.filter(shared))
 }
 
-/** Checks that after a failover the log is a prefix of the source's plus abort markers, and has not grown since it was sealed. */
+/**
+ * Checks that after a failover the destination's log is a prefix of the source's plus abort markers, and that no record was copied
+ * afterwards.
+ */
 export async function checkFailedOver(
   pair: LinkedPair,
   place: TopicPartition,
@@ -110,7 +113,10 @@ export async function checkFailedOver(
   if (leaked !== undefined) fail(`offset ${leaked.offset} is committed, but the source aborted it`)
 }
 
-/** Checks that a new batch with the producer id and sequence of a copied one is stored exactly once, even if retried after a crash. */
+/**
+ * Checks that a new batch is stored exactly once, even if it reuses a copied batch's producer id and sequence and is retried after a
+ * crash.
+ */
 export async function checkSharedProducerId(pair: LinkedPair): Promise<void> {
   const value = 'of the destination'
   for (let attempt = 0; attempt < 2; attempt++) {

@@ -1,4 +1,4 @@
-// How a seed ends: with a promotion, a failover, or a source whose log no longer continues the copy.
+// The ways in which a link seed ends: a promotion, a failover, or the source's log diverging from the destination's.
 
 import { LinkPhase } from '../../../../src/base/topic-link.ts'
 import { createTopic, deleteTopic } from '../../../../src/client/admin/topics.ts'
@@ -23,7 +23,7 @@ type Ending = (
   finish(): Promise<void>
 }
 
-/** Longer than a lease, and than the wait for a stale leader. */
+/** How long a promotion or failover may wait. It exceeds both the link's lease and the wait for a stale leader. */
 const SETTLE_SECONDS = 45
 
 export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
@@ -36,7 +36,7 @@ export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
       await workload.write(PLAIN)
       await commitAt(pair.from, GROUP, PLAIN, pair.chance.below(3))
       await runUntilDone(pair, promote, 40)
-      // A link that is still running must change nothing.
+      // Wait before comparing, to catch any write by a link process that is still running after the promotion.
       await pair.world.sleep(1_500)
       const difference = await findDifference(pair)
       if (difference !== undefined) pair.report('copy-differs', 'after the promotion', difference)
@@ -113,7 +113,10 @@ async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.res
   options.host.kill()
 }
 
-/** Repeats the command as an operator would. In the first runs, the command or a node dies at one of the first `steps` requests. */
+/**
+ * Reruns the command until it succeeds. The first runs are interrupted by killing the command or a node within the first `steps`
+ * requests.
+ */
 async function runUntilDone(
   pair: LinkedPair,
   command: (options: PromoteOptions) => Promise<PromotionResult>,
@@ -140,7 +143,7 @@ async function runUntilDone(
   }
 }
 
-/** The source loses records that were already copied, and appends others. The copy must stop, and keep exactly what it had. */
+/** Makes the source lose already copied records and append different ones. The link must stop and leave the destination's log unchanged. */
 async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => Promise<void>): Promise<void> {
   const { from, to, chance } = pair
   await workload.write(PLAIN, 2)
@@ -149,7 +152,7 @@ async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => 
   const isLinkDown = chance.chance(0.7)
   if (isLinkDown) pair.restartLink(Infinity)
   await lose()
-  // The new batches end where the old ones did, so offsets alone reveal nothing.
+  // Refill the source up to its old end offset, so that the link can't detect the divergence from offsets alone.
   const missing = original.end - (await dumpLog(from, PLAIN)).end
   for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2]))) await workload.write(PLAIN, count)
   if (chance.chance(0.5)) await expectRefusal(pair)

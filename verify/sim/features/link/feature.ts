@@ -56,7 +56,7 @@ export const link: Feature = {
         world.note(`the ending begins: ${plan.ending}`)
         await ending.underLoad?.()
       }),
-      // The other features' checks cut the power, after which these clients would wait for their timeouts.
+      // Stop the link's clients early, because other features' checks cut the power and would leave these clients waiting for timeouts.
       ...(world.hasCluster && { recover: stage(() => workload.stop()) }),
       check: stage(async () => {
         await ending.finish()

@@ -18,7 +18,7 @@ import type { World } from '../../world/world.ts'
 import { GROUP, type LinkFault, type LinkPlan, TOPICS } from './plan.ts'
 
 const CLIENT = { requestTimeoutMs: 3_000 }
-/** Segments are written at once, so that compaction finds them sealed. */
+/** Writes batches directly to segments, so that segments are sealed and compacted early. */
 const STORAGE = { directBytesMin: 1 }
 const CONFIG = {
   ...SMALL_INTERNAL_TOPICS,
@@ -63,7 +63,7 @@ export class LinkedPair {
     return [{ name: GROUP, kind: 'consumer' }, ...this.world.groups]
   }
 
-  /** The link's own topics, and those that other features have declared. */
+  /** Whether the link copies this topic. It copies this feature's topics and those that other features have declared. */
   readonly includesTopic = (name: string): boolean =>
     TOPICS.includes(name) || this.world.topics.some((topic) => topic.name === name)
 
@@ -86,7 +86,7 @@ export class LinkedPair {
     cluster.crash(this.chance.pick(cluster.ids), this.chance.chance(0.5) ? 'cut' : 'kill', downMs)
   }
 
-  /** Kills every link, and starts one after this time. */
+  /** Kills every link process, and starts a new one after `afterMs`. */
   restartLink(afterMs: number): void {
     this.world.count('links killed', this.#links.length)
     for (const host of this.#links.splice(0)) host.kill()
@@ -143,7 +143,7 @@ export class LinkedPair {
       .catch((error: unknown) => this.report('client-failed', 'the link', textOf(error)))
   }
 
-  /** Pauses the link so that another takes over, and then resumes it with its stale generation. */
+  /** Pauses the link process so that another one takes over, and then resumes it as a zombie. */
   async #freezeLink(forMs: number): Promise<void> {
     const frozen = this.#links.pop()
     frozen?.pause()
@@ -152,7 +152,7 @@ export class LinkedPair {
     if (frozen !== undefined) this.#links.push(frozen)
   }
 
-  /** Isolates a node from its peers. Clients still reach it, and it does not know that it was replaced. */
+  /** Partitions a node from its peers while clients can still reach it, so that it acts as a stale leader. */
   async #isolate(cluster: ClusterHandle, forMs: number): Promise<void> {
     const { network } = this.world.simulation
     const names = cluster.ids.map((id) => cluster.host(id).name)

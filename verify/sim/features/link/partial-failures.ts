@@ -84,7 +84,7 @@ for (const side of ['source', 'destination'] as const) {
 
     const options = distant()
     const { run } = pair.link(options)
-    // The simulated network also delays each pipelined request, so a round of writes takes a minute.
+    // Allow more time for a distant destination, where the latency of each pipelined write adds up to a minute per round.
     await pass(side === 'source' ? 45_000 : 150_000)
     if (side === 'source') assert.ok(run.progress.copiedBytes < 19_000_000, 'the first copy is still under way')
     assert.deepEqual(await offsetsHere(), new Set([1]))

@@ -1,4 +1,4 @@
-// What a seed decides in advance for the link, and the link's own topics and group.
+// The link feature's plan for one seed, and the names of its topics and group.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 
@@ -11,7 +11,7 @@ export const TOPICS = [PLAIN.topic, TRIMMED.topic, COMPACTED.topic, ADDED_TOPIC]
 export const GROUP = 'copiers'
 
 const TIMELINE_MS = 10_000
-/** Above the indexes of the main cluster's faults. */
+/** The first index of the link's faults, chosen so that it can't collide with the main cluster's fault indexes. */
 const SHARED_FAULTS_FROM = 5_000
 const ENDINGS = ['promote', 'promote', 'failover', 'failover', 'truncate', 'recreate'] as const
 const FAULTS = [
@@ -66,7 +66,7 @@ export function planLink(chance: Prng, nodes: number | undefined, given: LinkCon
   }
 }
 
-/** The main cluster has faults of its own, and must keep its records, so the seed ends with a promotion or a failover. */
+/** Plans a link whose source is the main cluster. The source must keep its records, so the run ends with a promotion or a failover. */
 export function planLinkOfMainCluster(chance: Prng, durationMs: number, given: LinkConditions): LinkPlan {
   const { ending = chance.pick(['promote', 'failover'] as const), hasTopicIds = chance.chance(0.6) } = given
   if (ending === 'truncate') throw new Error('only the profile "link" can truncate its source')

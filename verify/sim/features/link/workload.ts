@@ -11,7 +11,7 @@ import { initTransactionalProducer, transact } from '../../../../src/server/test
 import { isOperationalError, type LinkedPair } from './pair.ts'
 import { ADDED_TOPIC, COMPACTED, GROUP, PLAIN, TRIMMED } from './plan.ts'
 
-/** A producer of each cluster has this id. */
+/** A producer identity that is used in both clusters, to test producer id collisions. */
 export const SHARED_PRODUCER = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
 
 const WRITERS = ['first', 'second']

@@ -36,7 +36,7 @@ const together =
 /** Makes an election winner begin its epoch with the wrong voters. `ended` is the last configuration in its log. */
 function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): () => void {
   let ended: VoterSet | undefined
-  // `votersOfNewEpoch` is called in the step that has just counted the votes.
+  // Capture the voter set whose votes were just counted, because `votersOfNewEpoch` is called right afterwards.
   const counted = replace(VoterSet.prototype, 'hasQuorum', (self, original, [test]) => {
     ended = self
     return original(test)

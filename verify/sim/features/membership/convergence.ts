@@ -1,4 +1,4 @@
-// After the faults, the metadata, the groups and the disks must agree on who holds which replica.
+// Checks that after the faults, the metadata, the Raft groups and the disks agree on which node holds which replica.
 
 import { asLogId, asNodeId, type LogId } from '../../../../src/base/brand.ts'
 import { comparePositions } from '../../../../src/base/position.ts'

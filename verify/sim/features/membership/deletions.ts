@@ -1,5 +1,5 @@
-// Checks that a replica is deleted only with proof (law R7): a committed epoch that excludes it, which the controller has recorded
-// and which the replica's log has not passed.
+// Checks law R7: a replica may be deleted only after a configuration without it has been committed and recorded by the controller,
+// and the replica's log is not ahead of that epoch.
 
 import type { LogId } from '../../../../src/base/brand.ts'
 import { groupOf } from '../../../../src/controller/reassignment/groups.ts'
@@ -16,7 +16,7 @@ import { tieredPartitionOf } from '../../../../src/tiering/object-names.ts'
 export function watchDeletions(world: World, watch: QuorumWatch): (() => void)[] {
   const check = (node: number, id: LogId): void => {
     const { invariants } = world
-    // The topic was deleted, or belongs to a side cluster.
+    // Skip logs whose topic was deleted or belongs to another cluster.
     if (id !== METADATA_LOG_ID && !invariants.image!.topicsById.has(tieredPartitionOf(id).topicId)) return
     const end = watch.endOf(id, node)
     const recorded = groupOf(invariants.image!, id)?.epoch ?? -1

@@ -11,10 +11,7 @@ const ELECTION_MS_MAX = 1_000
 const LOOK_MS = 10
 const TOPIC = 'spread'
 
-/**
- * `whose` is 0 for the controller, and otherwise the leader of partition `whose - 1`. A pause closes no connection, so only a timeout
- * detects it.
- */
+/** The failures to test. `whose` selects the victim: 0 is the controller, and n is the leader of partition n - 1. */
 const FAILURES = [
   { how: 'killed', whose: 0 },
   { how: 'killed', whose: 7 },

@@ -16,9 +16,12 @@ import { MEMBERSHIP_BUGS } from './bugs.ts'
 import type { Problem } from '../../world/problems.ts'
 
 const CHECK_MS = 100
-/** A scenario may have several joins and removals left when the faults end. */
+/** How long the remaining joins and removals may take after the faults have ended. */
 const CHANGES_MS_MAX = 30_000
-/** How long after the faults the clients wait for a scenario. The last power cut must not hit the one that measures a pause. */
+/**
+ * How long the clients keep running after the faults, by scenario. It keeps the final power cut from disturbing a write pause
+ * measurement.
+ */
 const BUSY_MS_MAX: Partial<Record<Scenario, number>> = { 'new-replica-dies': 15_000 }
 
 export const membership: Feature = {
@@ -53,7 +56,7 @@ export const membership: Feature = {
   },
 }
 
-/** A run reaches these only if its seeds take every scenario. */
+/** Coverage counters that are required only when a run includes every scenario. */
 const COUNTERS_OF_ALL_SCENARIOS = [
   'single nodes grown to three',
   'failed mounts of a sole founder',
@@ -103,7 +106,10 @@ class MembershipWorkload implements FeatureRun {
     this.#played = operator.awaitLevel().then(() => SCENARIO_RUNNERS[this.#scenario](operator, this.#watch))
   }
 
-  /** Clients cost most of a seed's CPU time, so they do not wait for a long scenario to end. */
+  /**
+   * Waits briefly for the scenario. It does not wait for a long one, because keeping the clients running costs most of a seed's CPU
+   * time.
+   */
   async heal(): Promise<void> {
     const busy = Promise.race([this.#played, this.#world.sleep(BUSY_MS_MAX[this.#scenario] ?? 0)])
     await this.#world.stage(busy, this.#operatorIsStuck, Infinity)

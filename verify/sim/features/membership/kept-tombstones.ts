@@ -1,4 +1,5 @@
-// Compaction must keep the tombstones and markers that a reachable learner has yet to copy, or each pass restarts its copy (law R10).
+// Checks law R10: compaction must keep tombstones and markers that a reachable learner has not copied yet. Otherwise the learner
+// would have to start over after each compaction.
 
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import type { RaftGroup } from '../../../../src/replication/group/group.ts'

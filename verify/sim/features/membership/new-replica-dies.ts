@@ -10,7 +10,7 @@ import type { QuorumWatch } from './quorum-watch.ts'
 
 export const PROBE: SimTopicPartition = { topic: 'probe', partition: 0 }
 const PAUSE_MS_MAX = 5_000
-/** Longer than it takes the others to notice the death, so that a late stall shows too. */
+/** The minimum time for which the node stays dead. It exceeds the failure detection time, so that a stall after detection is caught too. */
 const DEAD_MS_MIN = 2_000
 
 export const killedAtCounterName = (step: string): string => `new replicas killed at "${step}"`

@@ -21,9 +21,9 @@ import type { World } from '../../world/world.ts'
 
 const RESPONSE_MS_MAX = 500
 const RETRY_MS = 100
-/** Longer than a founder listens before it founds a cluster. */
+/** How long the volume stays unmounted. It is longer than a founding node waits for peers before it forms a new cluster. */
 const UNMOUNTED_MS = 3_000
-/** Read once, because a planted bug changes it. */
+/** Captured at load time, because a planted bug modifies `Level.MEMBERSHIP`. */
 const LEVEL = Level.MEMBERSHIP
 
 export class Operator {
@@ -80,7 +80,7 @@ export class Operator {
     const node = world.cluster.machines.find(({ service }) => service === 'spare')!
     const seeds = shuffled(world.cluster.nodes, chance).map(({ id }) => id)
     world.note(`node ${node.id} joins`)
-    // Joins do not overlap, so the controller must assign the machine's own number.
+    // Sometimes let the controller assign the node id. Joins never overlap, so the id will equal the machine's number.
     node.omitsNodeId = chance.chance(0.5)
     node.join(seeds)
     if (world.isFaulty && chance.chance(0.3)) {
@@ -103,7 +103,7 @@ export class Operator {
       const isKept = await this.command(`keep node ${nodeId}`, change('stay'))
       if (isKept) world.count('cancelled removals')
       await this.insist(`remove node ${nodeId}`, change('leave'))
-      // A cancellation without a response may take effect after the next command, but only once.
+      // An unanswered cancellation may still take effect late. If it undoes the removal, request the removal again.
       if (!isKept) {
         await this.until(`the removal of node ${nodeId}`, () => !isLeaving(this.image, nodeId))
         if (!node.isRemoved()) await this.insist(`remove node ${nodeId}`, change('leave'))
@@ -126,7 +126,10 @@ export class Operator {
     this.world.count('failed mounts')
   }
 
-  /** Like `failMount`, for the only founder, which has no `--join`. It relies on being dialled, so no other fault may be active. */
+  /**
+   * Restarts the sole founding node on an empty directory. It has no `--join` and learns of its cluster only when a peer connects, so
+   * no other fault may be active.
+   */
   async failFounderMount(): Promise<void> {
     const { world } = this
     const founder = world.cluster.machines[0]!

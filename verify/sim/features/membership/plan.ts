@@ -21,7 +21,7 @@ const MACHINES = {
   away: { nodes: 3, spares: 3 },
   /** A node joins and partitions move, while one founder's journal or disk is lost. */
   damage: { nodes: 3, spares: 1 },
-  /** A node joins, and the balancer fills it. */
+  /** A node joins, and the balancer moves replicas onto it. */
   balance: { nodes: 3, spares: 1 },
   /** One move without other faults, whose new replica dies at one of its steps. */
   'new-replica-dies': { nodes: 4, spares: 0 },
@@ -62,7 +62,7 @@ export interface MembershipConditions {
 /** Consecutive seeds take the scenarios in turn. */
 export const scenarioOf = ({ seed, needs }: SeedSpec): Scenario => needs.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
 
-/** The faults are drawn for a cluster even if it begins as a single node. */
+/** Plans faults for at least three nodes, even if the scenario starts with a single node. */
 export const planOverridesFor = (spec: SeedSpec): PlanOverrides => ({
   nodes: Math.max(3, MACHINES[scenarioOf(spec)].nodes),
   builds: 'one',

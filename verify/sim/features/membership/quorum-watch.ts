@@ -11,20 +11,23 @@ import type { World } from '../../world/world.ts'
 import type { MoveStep } from './plan.ts'
 import { hasQuorum, isMember, isSame, sorted, textOfSets, VoterHistory } from './voter-history.ts'
 
-/** What is known about one node's replica of one group. Its votes and acknowledgements outlive its process and its deletion. */
+/**
+ * What the checker knows about one node's replica of one Raft group. The record of votes and acknowledgements survives restarts and
+ * replica deletion.
+ */
 interface ReplicaFacts {
   readonly node: number
   group: ObservedGroup
   voters: VoterSet | undefined
   end: Position
   commit: Position
-  /** The highest committed position that it has held durably as a voter. */
+  /** The highest committed position that this replica has stored durably as a voter. */
   held: Position
-  /** The highest log start that it has acknowledged. */
+  /** The highest log start offset that this replica has acknowledged. */
   logStart: number
-  /** Its last acknowledgement in each term. */
+  /** This replica's last acknowledgement in each term. */
   readonly acks: Map<number, { readonly durable: Position; readonly round: number }>
-  /** The candidate that it voted for in each term. */
+  /** The candidate that this replica voted for in each term. */
   readonly votes: Map<number, number>
 }
 
@@ -55,7 +58,10 @@ export class QuorumWatch implements ReplicaWatch {
     return this.#groups.get(id)?.replicas.get(node)?.end ?? EMPTY_LOG_POSITION
   }
 
-  /** Called when the leader of `epoch` confirms a DeleteRecords. A majority of each voter set must have it, or the records could return. */
+  /**
+   * Checks a confirmed DeleteRecords. A majority of each voter set must have the new log start offset, or deleted records could
+   * reappear.
+   */
   logStartConfirmed(group: ObservedGroup, epoch: number, offset: number): void {
     const facts = this.#groups.get(group.id)
     const leader = [...(facts?.replicas.values() ?? [])].find((one) => one.group === group)
@@ -104,7 +110,10 @@ export class QuorumWatch implements ReplicaWatch {
     }
   }
 
-  /** Version 0.2.0 stores no floors, and its votes and acknowledgements are not recorded. It is gone before any voters change. */
+  /**
+   * Whether the checker has this group's votes and acknowledgements. It lacks those of version 0.2.0 nodes, which are upgraded before
+   * any voter change.
+   */
   #isRecorded({ hasChanged }: VoterHistory): boolean {
     return hasChanged || this.#world.plan.release !== RELEASE_0_2
   }
@@ -142,7 +151,10 @@ export class QuorumWatch implements ReplicaWatch {
     return replica
   }
 
-  /** Checks that the winner has a majority of each set of its last configuration, and begins a permitted successor of it. */
+  /**
+   * Checks that a new leader won a majority of each voter set in its last configuration, and that its new configuration is a valid
+   * next step.
+   */
   #elected(facts: GroupFacts, leader: ReplicaFacts): void {
     const { history, replicas } = facts
     const { node, end: parent } = leader
@@ -220,7 +232,10 @@ export class QuorumWatch implements ReplicaWatch {
     this.#reach(sets.length > 1 ? 'joint epoch committed' : 'final epoch committed', leader)
   }
 
-  /** Checks that a replica whose log was reset, deleted or damaged cannot help elect a leader that lacks what the replica once held. */
+  /**
+   * Checks that a replica whose log was reset, deleted or damaged can't vote for a leader that lacks entries that the replica had
+   * stored before.
+   */
   #checkFloor({ history }: GroupFacts, replica: ReplicaFacts): void {
     const { raft, stored } = replica.group
     if (raft.suspect) {

@@ -80,7 +80,7 @@ async function balance(operator: Operator): Promise<void> {
   operator.world.count('balanced clusters')
 }
 
-/** The node that was away knows none of the remaining members when it returns. */
+/** Replaces all other members while one founder is down, so that the founder knows none of the members when it returns. */
 async function away(operator: Operator): Promise<void> {
   const { world, chance } = operator
   const founders = world.cluster.nodes

@@ -1,5 +1,5 @@
-// The simulation's own record of each group's configurations, by epoch. It counts majorities without the product's `VoterSet`, in which
-// bugs are planted.
+// An independent record of each Raft group's voter configurations, by epoch. It computes majorities itself, because planted bugs
+// modify the product's `VoterSet`.
 
 import type { LogId } from '../../../../src/base/brand.ts'
 import type { Position } from '../../../../src/base/position.ts'

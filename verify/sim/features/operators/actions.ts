@@ -75,9 +75,10 @@ export async function runClone({ deployment, site, topic }: Target, chance: Prng
   clone.copyDisksOf(site, level)
   const hadLease = leaseMarkers(deployment, site).length > 0
   deployment.world.note(`copied the ${level} of the data directories of ${site.name}`)
-  // The copy may be stale by the time that it starts.
+  // Sometimes wait, so that the cloned disks are stale when the clone starts.
   await deployment.world.sleep(chance.pick([0, chance.between(0, 2_000)]))
-  // A block-level copy can't be told from a restart of the original unless the original holds a lease and renews it.
+  // Start a block-level clone only if the original keeps renewing its bucket lease. Otherwise the clone would be indistinguishable
+  // from a restart of the original.
   const isRecognizable = level === 'files' || (hadLease && isUndisturbed(deployment))
   if (!isRecognizable && !(await renewsTwice(deployment, site))) return
   clone.supervise()
@@ -95,13 +96,16 @@ export async function runClone({ deployment, site, topic }: Target, chance: Prng
   clone.destroy()
 }
 
-/** Whether every cluster can renew its lease for as long as a clone needs to notice that. */
+/** Whether no fault is planned near the current time, so that the original can keep renewing its bucket lease while a clone starts. */
 function isUndisturbed({ plan, world: { nowMs } }: Deployment): boolean {
   const isNear = ({ atMs }: Step): boolean => Math.abs(atMs - nowMs) < FAULT_MS_MAX + 500
   return plan.scenario !== 'rebuild' && !plan.steps.some((step) => isFault(step) && isNear(step))
 }
 
-/** Whether the site soon writes two more lease markers. Two are needed because the first may have been committed before the copy. */
+/**
+ * Waits for the cluster to renew its bucket lease twice, and returns false on timeout. One renewal is not enough, because it may
+ * predate the cloning.
+ */
 async function renewsTwice(deployment: Deployment, site: Site): Promise<boolean> {
   const seen = new Set(leaseMarkers(deployment, site))
   const wanted = seen.size + 2
@@ -137,7 +141,7 @@ async function administer(
   body: (client: Cluster) => Promise<unknown>,
 ): Promise<boolean> {
   const command = deployment.command('admin', site, body)
-  // The command must not reach the cluster that replaces this one.
+  // Kill the command if its cluster is destroyed, so that it can't reach the replacement at the same addresses.
   site.onDestroyed(() => command.kill())
   const outcome = await command.outcome
   deployment.world.note(`${what} in ${site.name}: ${describeOutcome(outcome)}`)

@@ -1,4 +1,4 @@
-// The first invariant: a consumer can read every acknowledged record, unchanged, until retention or a trim may delete it.
+// Checks that a consumer can read every acknowledged record, unchanged, until retention or DeleteRecords may remove it.
 
 import { KafkaError, throwIfError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
@@ -72,7 +72,7 @@ function audit(
   return deployment.command('consumer', site, async (client) => {
     const upToMs = deployment.nowMs
     const values = await readPartition(client, name, partition)
-    // The cluster is gone, so the response may have come from its successor at the same addresses.
+    // Ignore the result if the cluster was destroyed meanwhile, because its replacement at the same addresses may have responded.
     if (site.endedMs !== undefined) return
     const missing = ledger.missing(partition, values, { upToMs, atMs: deployment.nowMs })
     if (missing.length === 0) return

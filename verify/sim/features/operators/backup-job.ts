@@ -1,5 +1,5 @@
-// The operator's backup job, which runs `chronik backup` again and again, and the second invariant: what a backup reported as complete
-// stays restorable.
+// A simulated backup job that runs `chronik backup` repeatedly. It also checks that data which a backup reported as complete stays
+// restorable.
 
 import { BackupRun } from '../../../../src/backup/backup-run.ts'
 import { describeBackupBases } from '../../../../src/backup/bases.ts'

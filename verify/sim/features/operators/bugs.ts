@@ -45,7 +45,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     needs: { operatorScenario: 'rebuild' },
     plant: () =>
       all(
-        // No cluster owns a backup of that name.
+        // Open the backup under an unused name, which bypasses the check that it belongs to this cluster.
         replace(BackupBaseRun, 'open', (_self, original, [options, folder]) =>
           original({ ...options, name: 'unused' }, folder),
         ),

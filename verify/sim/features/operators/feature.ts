@@ -17,7 +17,7 @@ import { takeStep } from './steps.ts'
 
 /** A backup or a restore may have to start again several times. */
 const STAGE_MS_MAX = 80_000
-/** Producers go on for this long after the scenario. */
+/** How long the producers keep running after the scenario has finished. */
 const AFTERWARDS_MS = 1_000
 
 export const operators: Feature = {
@@ -82,8 +82,8 @@ export const operators: Feature = {
 }
 
 /**
- * Shrinks the nodes' upload parts, which have no config. The backup's client has a prefix and keeps its own size. Returns an undo
- * function.
+ * Reduces the nodes' multipart upload size, which is not configurable. The backup's S3 client, recognized by its prefix, is left
+ * alone. Returns an undo function.
  */
 function shrinkUploadParts(partBytes: number): () => void {
   return replace(S3Client.prototype, 'trySend', (self, original, args) => {

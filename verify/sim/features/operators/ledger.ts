@@ -53,12 +53,12 @@ export class TopicLedger {
     this.#partitions[partition]!.acknowledged.push(record)
   }
 
-  /** Call it before the request is sent, since a request that fails may still take effect. */
+  /** Records a DeleteRecords request. Call it before sending, because a failed request may still take effect. */
   trimRequested(partition: number, offset: number, atMs: number): void {
     this.#partitions[partition]!.trims.push({ atMs, offset })
   }
 
-  /** Call this before the request is sent. Call the returned function on acknowledgement, which ends the earlier settings. */
+  /** Records a retention change. Call it before sending the request, and call the returned function once the change is acknowledged. */
   retentionRequested(retention: Retention, fromMs: number): (atMs: number) => void {
     const earlier = [...this.#periods]
     this.#periods.push({ ...retention, fromMs, untilMs: Infinity })
@@ -70,8 +70,8 @@ export class TopicLedger {
   }
 
   /**
-   * This topic was restored from a backup of `source` that has everything acknowledged before `upToMs` and nothing newer than `atMs`. Any
-   * retention that the source had between those times may be the one that was restored.
+   * Initializes this ledger for a topic restored from a backup of `source`. The backup has every record acknowledged before `upToMs`
+   * and none after `atMs`. It may have any retention setting from between those times.
    */
   inherit(source: TopicLedger, { upToMs, atMs }: { readonly upToMs: number; readonly atMs: number }): void {
     for (const [i, own] of this.#partitions.entries()) {

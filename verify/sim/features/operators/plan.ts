@@ -117,7 +117,7 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {},
     steps: planSteps(chance.split('steps'), conditions.step),
     keep: chance.chance(0.25) ? undefined : chance.pick([1, 1, 2]),
     storage: { ...planStorage(chance.split('storage')), ...planSegmentSealing(chance.split('closing')) },
-    // A large cache would hide from the audit that objects are gone.
+    // Keep the cache small, so that it can't hide missing objects from the audit.
     tiering: { ...tiering, cacheBytes: chance.pick([0, 0, 16_384]), bounds: { ...tiering.bounds, pace: TIER_PACE } },
     uploadPartBytes: chance.pick([3_000, 1_000_000]),
     rangesWith200: chance.chance(0.25),
@@ -125,10 +125,10 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {},
   }
 }
 
-/** Above the indexes of the main cluster's faults. */
+/** The first index of the operator's steps, chosen so that it can't collide with the main cluster's fault indexes. */
 const SHARED_STEPS_FROM = 6_000
 
-/** Adapts the plan to the main cluster, which is never destroyed or cloned, and whose other features have their own names. */
+/** Adapts the plan to the shared main cluster, which must not be destroyed or cloned, and avoids name clashes with other features. */
 export function forMainCluster(plan: OperatorPlan, nodes: number): OperatorPlan {
   const steps = plan.steps.filter(({ name }) => name !== 'clone')
   return {
@@ -147,7 +147,7 @@ export function planTopic(chance: Prng, name: string): TopicPlan {
     name,
     partitions: chance.pick([1, 1, 2]),
     configs: { ...retention, ...(chance.chance(0.7) ? tieredConfigs(chance) : {}) },
-    // These records are older than Kafka's default retention, so only the primary cluster's own default keeps them.
+    // Sometimes backdate records beyond Kafka's default retention, so that a restore that forgets the primary's retention loses them.
     ageMs: chance.chance(0.3) ? 30 * DAY_MS : 0,
   }
 }
@@ -161,7 +161,7 @@ export function drawRetention(chance: Prng): Readonly<Record<string, string>> {
   ])
 }
 
-/** Each group is absent from some seeds, so that no kind of step can hide what another one does. */
+/** Plans a seed's steps. Each kind is left out of some seeds, so that one kind can't always mask the effects of another. */
 function planSteps(chance: Prng, needed: StepName | undefined): Step[] {
   const some = (names: readonly StepName[], most: number): StepName[] =>
     Array.from({ length: chance.between(0, most) }, () => chance.pick(names))

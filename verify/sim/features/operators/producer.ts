@@ -58,7 +58,8 @@ export class LiveProducer {
     try {
       const record = { topic, partition, timestampMs, key: null, value: encoder.encode(value) }
       const { offset } = await this.#producer.send(record)
-      // A record that was sent to a cluster that is lost by now may be acknowledged by its successor.
+      // Record the acknowledgement in the current cluster's ledger, because the cluster may have been replaced while the record was
+      // in flight.
       const current = this.site.topics.get(topic)?.ledger ?? ledger
       if (current !== ledger) current.sent(partition, value.length, deployment.nowMs)
       current.acknowledged(partition, { value, timestampMs, offset, atMs: deployment.nowMs })

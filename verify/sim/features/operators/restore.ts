@@ -25,13 +25,13 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
   const { source, target, topics, reportedMs } = wanted
   const chance = deployment.world.simulation.chance.split('restore')
   const names = topics ?? [...source.topics.keys()]
-  // Producers try to write to these topics from now on.
+  // Register the topics in the target cluster now, so that producers try to write to them during the restore.
   for (const name of names) {
     const topic = source.topics.get(name)!
     const ledger = new TopicLedger(topic.partitions)
     target.topics.set(name, { ...topic, ledger, isRestoring: true })
   }
-  /** The backup may grow between two attempts. */
+  /** The backup as each restore attempt opened it. It may have grown between attempts. */
   const opened: OpenBackup[] = []
   for (let isDone = false; !isDone;) {
     const command = deployment.command('restore', target, async (cluster, env) => {
@@ -43,7 +43,7 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
       try {
         await run.run(await run.plan())
       } catch (error) {
-        // An earlier attempt may have been killed after its last step.
+        // A refusal is acceptable if an earlier attempt had already completed the restore before it was killed.
         const isRepeated = error instanceof RestoreRefused && opened.length > 1
         if (!isRepeated || !(await areComplete(cluster, names))) throw error
       }
@@ -63,12 +63,12 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
   }
 }
 
-/** Injects extra faults, because so small a restore takes only tens of milliseconds, which the planned faults would rarely hit. */
+/** Injects extra faults into the restore, which takes only tens of milliseconds and would rarely be hit by the planned faults. */
 function disturb(deployment: Deployment, target: Site, command: Command<void>, chance: Prng): void {
   const soon = (strike: () => void): void =>
     deployment.world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
   if (chance.chance(0.5)) soon(() => command.kill())
-  // A block-level clone relies on knowing every fault in advance.
+  // Do not crash nodes in seeds with a clone step, which needs all faults to be known in advance.
   if (chance.chance(0.25) && !deployment.plan.steps.some(({ name }) => name === 'clone')) {
     const [id, how] = [chance.pick(target.cluster.ids), chance.pick(['kill', 'cut'] as const)]
     soon(() => {

@@ -8,12 +8,12 @@ import type { TopicPlan } from './plan.ts'
 
 export interface SiteOptions {
   readonly name: string
-  /** A rebuilt cluster has the hosts of the one that it replaces. */
+  /** The host name prefix. A rebuilt cluster reuses the prefix of the cluster that it replaces. */
   readonly hostPrefix: string
   readonly nodes: number
   /** `log.retention.ms` in the nodes' config files. */
   readonly retentionMs: number
-  /** Its nodes may refuse to start, or exit. */
+  /** Whether this cluster's nodes are allowed to exit or refuse to start. */
   readonly mayRefuse?: boolean
 }
 
@@ -31,7 +31,7 @@ export class Site {
   readonly topics = new Map<string, SiteTopic>()
   /** The wall clock time at which the cluster was destroyed, or undefined while it exists. */
   endedMs: number | undefined
-  /** Known once a node has served. */
+  /** The cluster id, or undefined until a node has started serving. */
   clusterId: string | undefined
   readonly #deployment: Deployment
   readonly #onDestroyed: (() => void)[] = []
@@ -61,7 +61,7 @@ export class Site {
     this.#deployment.world.simulation.after(SUPERVISE_MS, () => this.supervise())
   }
 
-  /** The power fails, and the disks are lost. */
+  /** Destroys the cluster by cutting the power and wiping every disk. */
   destroy(): void {
     const { cluster } = this
     this.endedMs = this.#deployment.nowMs
@@ -74,7 +74,7 @@ export class Site {
     this.#onDestroyed.push(listener)
   }
 
-  /** Copies the disks of the other site's nodes as they are at this moment. A copy of the block device keeps the inode numbers. */
+  /** Copies the current disk contents of the original's nodes to this site's nodes. A `blocks` copy also preserves inode numbers. */
   copyDisksOf(original: Site, level: 'files' | 'blocks'): void {
     for (const id of this.cluster.ids) {
       const { files } = this.cluster.host(id)

@@ -47,7 +47,7 @@ export async function takeStep(cast: ScenarioActors, step: Step): Promise<void> 
       const durationMs = chance.between(200, 3_000)
       injectStoreFaults(simulation, store, STORE_FAULT_SETTINGS[name](chance), durationMs)
       await deployment.world.sleep(durationMs)
-      // Most unanswered requests fail now. The others wait for their timeout.
+      // Usually reset the network, so that hanging requests fail at once instead of timing out.
       if (chance.chance(0.8)) simulation.network.heal()
     }
   }

@@ -23,7 +23,7 @@ export interface Delivery {
   /** When the ShareFetch was sent. */
   readonly sentMs: number
   readonly atMs: number
-  /** Identifies the leader's in-memory state. It changes whenever the partition's leader may have lost that state. */
+  /** Identifies the leader's in-memory share state at delivery. It changes whenever the leader may have lost that state. */
   readonly memory: string
   acknowledgement?: Acknowledgement
 }
@@ -92,7 +92,7 @@ function* checkDeliveries(
         yield ['redelivered', `${confirmed}; ${describe(other)}`]
       }
       const isNext = other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
-      // Timers may round by a millisecond.
+      // Allow one millisecond for timer rounding.
       if (verdict === 'release' && isNext && other.atMs < sentMs + backoffMs - 1) {
         yield ['delivered-early', `${confirmed}; ${describe(other)}`]
       }

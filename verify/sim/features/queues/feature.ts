@@ -114,7 +114,7 @@ class QueueWorkload implements FeatureRun, QueueView {
     const world = this.#world
     const operate = async (client: Client): Promise<void> => {
       await this.#configure(client)
-      // A backlog gives compaction and tiering a head start.
+      // Sometimes start the consumers late, so that records are compacted or tiered before they are delivered.
       await client.sleep(client.chance.pick([0, 0, 1_500]))
       for (let slot = 0; slot < MEMBERS; slot++) this.#fill(slot)
       if (this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
@@ -143,7 +143,7 @@ class QueueWorkload implements FeatureRun, QueueView {
     const world = this.#world
     let isDrained = (await world.stage(this.#background, 'the producers')) && (await this.#drain())
     if (isDrained && world.plan.lastCut) {
-      // Confirmed records must not be redelivered after a power cut. New records make the members fetch past them.
+      // Cut the power, then produce new records so that the members fetch again. No acknowledged record may be redelivered.
       for (const node of world.cluster.nodes) node.powerCut(0)
       isDrained = await this.#drain((client, partition) => this.#produce(client, partition))
     }
@@ -176,7 +176,7 @@ class QueueWorkload implements FeatureRun, QueueView {
     })
   }
 
-  /** The end of a token tells the members what to do with the record. */
+  /** Creates a few records. Each token ends in `good`, `poison` or `invalid`, which tells the consumers how to acknowledge it. */
   #makeJobs({ chance }: Client, partition: number, fate: QueuedRecord['fate']): QueuedRecord[] {
     const { jobs } = this.history
     const made = Array.from({ length: chance.between(1, 4) }, (_, i): QueuedRecord => {

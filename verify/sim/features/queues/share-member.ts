@@ -18,9 +18,9 @@ export const LOCK_MS = 1_000
 export interface QueueView {
   readonly history: QueueHistory
   readonly staleLeader: Pick<StaleLeader, 'strike'>
-  /** The final check is over, so the members leave. */
+  /** True once the final check has finished, which tells the members to leave. */
   readonly isChecked: boolean
-  /** See `Delivery.memory`. */
+  /** Returns an id of the leader's in-memory share state, which changes whenever that state may have been lost. */
   memoryOf(topicId: string, partition: number): string
   /** Reports a failed request, after which a leader may have reloaded its state. */
   failed(): void
@@ -44,7 +44,7 @@ interface Session {
 type FetchedPartition = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
 
 const TYPES = { accept: AcknowledgeType.ACCEPT, release: AcknowledgeType.RELEASE, reject: AcknowledgeType.REJECT }
-/** The first fetches from a stale leader may get records that nobody has finished. */
+/** How often to fetch from a stale leader. The first fetches may only return unfinished records, which reveal nothing. */
 const STALE_FETCHES = 6
 const errorOf = ({ errorCode }: { readonly errorCode: number }): number => errorCode
 
@@ -53,12 +53,12 @@ export class ShareMember {
   readonly #view: QueueView
   readonly #identity: { readonly groupId: string; readonly memberId: string }
   readonly #sessions = new Map<number, Session>()
-  /** A session ends with its connection, so other requests that time out must not share it. */
+  /** A dedicated connection for the share session, which would be lost if another request's timeout closed the connection. */
   readonly #lane: RequestLane
   #topicId = ''
   #assigned: readonly number[] = []
   #epoch = 0
-  /** The last heartbeat failed, or there was none, so the next one repeats the subscription. */
+  /** True if the last heartbeat failed or none was sent yet. The next heartbeat then includes the subscription. */
   #hasFailed = true
   #isLeaving = false
 
@@ -126,7 +126,7 @@ export class ShareMember {
       if (client.misbehaves(0.01)) await client.sleep(LOCK_MS + client.chance.between(-100, 200))
       for (const session of this.#sessions.values()) {
         if (session.held.length > 0 && client.misbehaves(0.1)) await this.#renew(session)
-        // Otherwise the next fetch carries the acknowledgements.
+        // Sometimes acknowledge with a separate request. Otherwise the acknowledgements are piggybacked on the next fetch.
         const isNow = !leaders.has(session.nodeId) || client.chance.chance(0.5)
         if (session.held.length > 0 && isNow) await this.#acknowledge(session, session.epoch)
       }
@@ -142,7 +142,7 @@ export class ShareMember {
     if (resumed === undefined) return
     await resumed
     for (let i = 0; i < STALE_FETCHES && this.#sessions.get(session.nodeId) === session; i++) {
-      // Acknowledgements would confirm the leadership in place of the read barrier.
+      // Drop the pending acknowledgements. Writing them would reveal the lost leadership, and bypass the read barrier under test.
       session.held = []
       await this.#fetch(session, session.partitions)
     }
@@ -182,7 +182,7 @@ export class ShareMember {
     for (const data of reply.response!.responses.flatMap(({ partitions }) => partitions)) {
       this.#settle(held, data.partitionIndex, data.acknowledgeErrorCode)
       this.#expect(data.partitionIndex, data.errorCode)
-      // The leader may have changed while the request was on its way.
+      // If the leader's state changed while the request was in flight, give the delivery a unique state id.
       const memory = memories.get(data.partitionIndex)
       const isSame = memory === this.#view.memoryOf(topicId, data.partitionIndex)
       this.#take(session, data, { sentMs, memory: isSame ? memory : `${memory} until ${world.nowMs}` })
@@ -205,7 +205,7 @@ export class ShareMember {
           this.#view.history.deliveries.push(delivery)
           world.count(count > 1 ? 'redeliveries' : 'deliveries')
         }
-        // A forgotten record waits for its lock to expire.
+        // Occasionally never acknowledge a record, so that its lock has to expire.
         if (!this.#client.misbehaves(0.02)) session.held.push({ partition, offset, delivery })
       }
     }
@@ -309,7 +309,7 @@ function typeOf({ delivery }: Held): number {
   return verdict === undefined ? AcknowledgeType.GAP : TYPES[verdict]
 }
 
-/** Neighbouring offsets share a batch, in ascending order. */
+/** Builds a partition's acknowledgement batches in offset order, merging consecutive offsets into one batch. */
 function batchesOf(held: readonly Held[], partitionIndex: number, type: (one: Held) => number) {
   const acknowledgementBatches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
   const inOrder = held.filter(({ partition }) => partition === partitionIndex).toSorted((a, b) => a.offset - b.offset)

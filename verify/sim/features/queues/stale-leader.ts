@@ -1,6 +1,6 @@
-// The fault that tests the read barrier of share fetches (law R9). A share partition's leader is isolated and paused while a member
-// holds records. It resumes once its successor has confirmed that one of them is finished. It still believes that it leads, the
-// member's locks have expired, and the member fetches from it again. Random faults almost never line up like this.
+// A scripted fault that tests the read barrier of share fetches (law R9). A share partition's leader is isolated and paused while a
+// member holds records. After a new leader has confirmed one of those records as finished, the old leader resumes and the member
+// fetches from it again. Random faults almost never produce this sequence.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Plan } from '../../cluster/plan.ts'
@@ -8,12 +8,12 @@ import type { World } from '../../world/world.ts'
 import type { Delivery, QueueHistory } from './deliveries.ts'
 
 const MOMENT = 'hold records'
-/** Above the indexes of the other aimed faults. */
+/** The index of this fault, chosen so that it can't collide with the other faults' indexes. */
 const FAULT_INDEX = 3_900
 const SEED_SHARE = 0.6
 /** Long enough for the elections, and for the other members to give up on the paused node. */
 const PAUSE_MS_MAX = 3_000
-/** Longer than the member's fetches take. */
+/** How long the old leader stays isolated after it resumes. It is long enough for the member's fetches to finish. */
 const CUT_AFTER_PAUSE_MS = 400
 
 /** Adds the fault to some of the plans with several nodes. */
@@ -37,15 +37,15 @@ export class StaleLeader {
     this.#history = history
   }
 
-  /** Call it when the faults begin. */
+  /** Schedules the fault to become eligible at its planned time. Call it at the start of the fault phase. */
   arm(): void {
     const fault = this.#world.plan.aimed.find(({ moment }) => moment === MOMENT)
     if (fault !== undefined) this.#world.simulation.after(fault.atMs, () => (this.#isArmed = true))
   }
 
   /**
-   * Called when a member holds these records of the node. If the fault fires, returns a promise that resolves when the member should
-   * fetch.
+   * Called when a member holds records acquired from this node. If the fault fires, returns a promise that resolves when the member
+   * should fetch again.
    */
   strike(nodeId: number, held: readonly Delivery[]): Promise<void> | undefined {
     const tokens = new Set(held.map(({ token }) => token).filter((token) => !token.endsWith('poison')))

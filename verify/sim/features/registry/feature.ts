@@ -61,7 +61,7 @@ class RegistryWorkload implements FeatureRun {
     this.#producer = new ValidatedProducer(ledger, this.#shared)
   }
 
-  /** The topics of other features validate schema ids too, all with one schema. */
+  /** Registers one shared schema for the other features' topics, so that they validate schema ids too. */
   async setUp(): Promise<void> {
     const world = this.#world
     const topics = world.topics.filter(({ hasSchema }) => hasSchema)
@@ -96,7 +96,7 @@ class RegistryWorkload implements FeatureRun {
       return world.stage(checked, where)
     }
     if (!(await check('the check'))) return
-    // Every table is rebuilt from what compaction has left.
+    // Cut the power, so that each node rebuilds its registry state from the compacted topic.
     for (const node of world.cluster.nodes) node.powerCut(20)
     await check('the check after a power cut')
   }

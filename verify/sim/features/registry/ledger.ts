@@ -39,7 +39,7 @@ function schemaOf(json: unknown): TestSchema {
 
 export class SchemaLedger {
   readonly world: World
-  /** The versions acknowledged in owned subjects, including deleted ones. The shared subject never has these schemas. */
+  /** The acknowledged versions of single-writer subjects, including deleted ones. These schemas never occur in the shared subject. */
   readonly owned: SeenVersion[] = []
   readonly #uniqueById = new Map<number, string>()
   #serial = 0

@@ -1,5 +1,5 @@
-// A subject that one client changes, each time through any node, so that a model predicts every response. After an unknown outcome the
-// client leaves the subject, which must then stay in the state before or after that change.
+// A subject with a single writer, so that a model can predict every response. After a request with an unknown outcome, the writer
+// stops, and the subject must be in the state from either before or after that request.
 
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { ProblemName } from '../../world/problems.ts'
@@ -26,7 +26,7 @@ export class OwnedSubject {
   readonly #ledger: SchemaLedger
   readonly #name: string
   #versions: readonly Modelled[] = []
-  /** The versions if the change with the unknown outcome has taken effect. */
+  /** The subject's versions if the request with an unknown outcome did take effect. */
   #otherwise: readonly Modelled[] | undefined
   /** Whether the subject has the compatibility level NONE. */
   #isUnchecked = false

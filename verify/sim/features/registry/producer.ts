@@ -45,7 +45,7 @@ export class ValidatedProducer {
     this.#subject = subject
   }
 
-  /** The first batch has the newest id, which is rarely cached. The second has a cached one, and must not overtake it. */
+  /** Pipelines two valid batches. The first has the newest schema id, which is rarely cached, and the second must not overtake it. */
   async sendValid(client: Client): Promise<void> {
     const { ids } = this.#subject
     if (ids.length === 0) return
@@ -55,7 +55,7 @@ export class ValidatedProducer {
       body: { transactionalId: null, transactionTimeoutMs: 0 },
       errorOf: ({ errorCode }) => errorCode,
     }))
-    // A partition accepts any first sequence number, so the producer's first batch goes alone.
+    // Send the producer's first batch alone, because a partition accepts any initial sequence number and could not detect reordering.
     let pending = (this.#sequence === 0 ? [ids[0]!] : [ids.at(-1)!, ids[0]!]).map((id) => {
       const producer = { producerId, producerEpoch, baseSequence: this.#sequence++ }
       return batchOf(client, String(producer.baseSequence), id, { producer })
@@ -86,7 +86,7 @@ export class ValidatedProducer {
     if (client.misbehaves(0.03)) await this.#log.trim(client)
   }
 
-  /** Call it when all valid batches are acknowledged. */
+  /** Checks the topic's contents. Call it after all valid batches have been acknowledged. */
   async check(client: Client): Promise<void> {
     await this.#log.catchUp(client)
     const keys = this.#log.batches.flatMap(({ entries }) => entries.map(({ key }) => key))
@@ -101,7 +101,7 @@ export class ValidatedProducer {
 }
 
 function batchOf({ env }: Client, key: string, id: number, options: BatchOptions): Uint8Array {
-  // A zero byte, the id, and padding that fills segments within a seed.
+  // The value is a zero byte and the schema id, padded so that segments fill up during the run.
   const value = Buffer.alloc(200)
   value.writeInt32BE(id, 1)
   const builder = new BatchBuilder()

@@ -1,6 +1,5 @@
-// Two nodes lose their disks at once, so partitions lose their majority, and so does the metadata log in a cluster of three. An
-// operator accepts the loss. The replicas had converged before, so one of each partition still holds everything, and no record may be
-// missing.
+// Simulates the loss of two disks at once, which costs Raft groups their majority, followed by an operator accepting the loss. All
+// replicas had converged beforehand, so no record may be missing afterwards.
 
 import type { SimNode } from '../../cluster/node.ts'
 import { hasConverged } from './checks/convergence.ts'

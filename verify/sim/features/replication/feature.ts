@@ -21,7 +21,7 @@ import { runTieredTopicWriter } from './clients/tiered-topics.ts'
 import { loseTwoDisks } from './disk-loss.ts'
 import { type Client, pause, TOPIC, Workload } from './workload.ts'
 
-/** Generous, because a stopping node flushes everything, and some disks sync a hundred times slower. */
+/** The time limit for a clean stop. It is generous, because the node flushes everything and some simulated disks are very slow. */
 const STOP_MS_MAX = 60_000
 
 export const replication: Feature = {
@@ -35,7 +35,7 @@ export const replication: Feature = {
       setUp: () =>
         new Promise<void>((resolve) => workload.spawn('setup', (client) => createMainTopic(client).then(resolve))),
       start: () => spawnClients(workload),
-      // The clients end here, because the checks of other features wait for the cluster to settle.
+      // Stop the clients at this stage, because other features' checks need a quiet cluster.
       recover: () => requireProgress(workload).then(() => endClients(workload)),
       async check() {
         if (world.plan.nodes > 1) await requireConverged(workload)
@@ -99,7 +99,7 @@ async function audit(workload: Workload): Promise<void> {
 
 function judgeHistory({ world, recorder }: Workload): void {
   const history = recorder.history()
-  // Two runs that differ in what a client saw must have different traces.
+  // Add the history to the trace, so that the determinism check also covers what the clients saw.
   world.simulation.trace(JSON.stringify(history))
   world.operations += history.length
   for (const operation of history) {

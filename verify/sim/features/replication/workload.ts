@@ -21,7 +21,7 @@ export const TOPIC = 'orders'
 export const GROUP = 'workers'
 export const PARTITIONS_MAX = 6
 
-/** The minimum retry backoff of a client, so a call that took less time was sent only once. */
+/** The minimum retry backoff of a client. A call that finished faster than this can't have been retried. */
 const RETRY_MS_MIN = 40
 const REQUEST_TIMEOUT_MS = 2_000
 const LEISURE_MS_MAX = 1_000
@@ -38,7 +38,7 @@ export class Workload {
    * `reading`: there are no more writes, and readers must reach the end. `over`: all clients stop.
    */
   phase: 'working' | 'healed' | 'draining' | 'reading' | 'over' = 'working'
-  /** The position of each reader or group in each partition of `TOPIC` during the `reading` phase, keyed by `parseConsumePosition`. */
+  /** The position of each reader or group in each partition of `TOPIC` during the `reading` phase, keyed by `readerPartitionKey`. */
   readonly places = new Map<string, number>()
   /** The number of operations that each client role has completed since the phase began. */
   readonly progress = new Map<string, number>()
@@ -52,7 +52,7 @@ export class Workload {
   compactedLog: string | undefined
   /** The log ids of the compacted internal topics. */
   readonly internalLogs = new Set<string>()
-  /** The last number that a pinned client has written. */
+  /** The last value that a client pinned to one node has written. */
   lastStayed = 0
   readonly #clients = new Map<string, Client>()
 
@@ -91,7 +91,7 @@ export class Workload {
     const name = generation === 1 ? role : `${role}.${generation}`
     const host = this.world.simulation.host(role)
     const env = watchWire(host.boot(), (problem, text) => {
-      // Version 0.1.0 is known to send such out-of-order errors.
+      // Ignore spurious out-of-order errors in clusters with version 0.1.0, where they are a known bug.
       const isKnown = problem === 'out-of-order' && this.world.plan.release === FIRST_RELEASE
       if (!isKnown) this.world.report({ name: problem, where: name, text })
     })

@@ -26,13 +26,12 @@ export const shards: Feature = {
       plant: () => replace(ShardNode.prototype, 'agreeOnStage', (_self, _original, [own]) => own),
     },
   ],
-  // A failed assertion is reported as a finding.
   create: ({ simulation }) => ({ check: () => new Scenario(simulation).run() }),
 }
 
 const SHARDS = 3
 const PARTITIONS = 9
-/** A shutdown that runs into its timeout fails the run. */
+/** The time limit of each step. It is below the shutdown timeout, so that a stuck shutdown fails the run. */
 const STEP_MS_MAX = STOP_WAIT_MS / 2
 
 class Scenario {
@@ -96,7 +95,10 @@ class Scenario {
     await this.#finish('the restart of two machines', Promise.all(restarts))
   }
 
-  /** Checks that no shard of `one` hands over while a shard of `other` is missing, because some shards of `one` are then needed. */
+  /**
+   * Checks that a stopping machine delays its shutdown while another machine is missing a shard, because the cluster still needs the
+   * stopping one.
+   */
   async #holdTogether(one: SimMachine, other: SimMachine): Promise<void> {
     await this.#finish('the stop', other.supervisor.stop())
     await this.#finish('the start', other.start(SHARDS - 1))

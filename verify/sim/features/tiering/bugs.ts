@@ -102,6 +102,6 @@ export const TIER_BUGS: readonly Bug[] = [
 async function garbageOf(name: string, body: ObjectBody): Promise<string[]> {
   const bytes = Buffer.concat(await body.read({ from: 0, to: body.bytes }))
   const folder = name.slice(0, name.indexOf(TOPICS_FOLDER))
-  // A manifest knows its name within the cluster's folder, and refuses any other.
+  // Pass the name relative to the cluster's folder, because `decodeManifest` verifies it against the name stored in the manifest.
   return decodeManifest(bytes, name.slice(folder.length)).garbage.map((one) => folder + one)
 }

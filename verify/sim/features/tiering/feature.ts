@@ -1,5 +1,5 @@
-// Tiered storage in the main cluster, if its plan has a bucket: the other features then tier their topics. No replica may delete what the
-// bucket lacks, and no orphaned object may stay.
+// Checks tiered storage in the main cluster, if the seed has an object store. No replica may delete local data that was not uploaded,
+// and no orphaned object may remain.
 
 import { planStoreFaults } from '../../faults/store-faults.ts'
 import type { TierWatch } from '../../invariants/tiered-storage.ts'
@@ -10,7 +10,7 @@ import { TIER_BUGS } from './bugs.ts'
 const CHECK_MS = 250
 /** Once nobody writes, an orphaned object must be deleted within this time. */
 const ORPHAN_MS_MAX = 40_000
-/** Generous, because when a log start has passed many segments, they are deleted only a few at a time. */
+/** The time limit for cleanup. It is generous, because expired segments are deleted only a few at a time. */
 const CLEANUP_MS_MAX = 600_000
 
 export const tiering: Feature = {
@@ -18,7 +18,7 @@ export const tiering: Feature = {
   bugs: TIER_BUGS,
   releases: 'all',
   plan(plan, chance) {
-    // A plan of random faults already includes object store faults.
+    // Add object store faults only to plans with aimed faults. Random plans already include them.
     if (plan.aimed.length === 0 || plan.tiering === undefined || chance.split('has store faults').chance(0.5))
       return plan
     return { ...plan, faults: [...plan.faults, ...planStoreFaults(chance.split('store'), plan.durationMs)] }
@@ -36,7 +36,7 @@ export const tiering: Feature = {
       start: watch,
       async check() {
         await requireNoOrphans(world, tiers)
-        // An audit may destroy disks, and with them the metadata that the check compares with.
+        // Stop checking before the final audit, which may wipe disks and lose the metadata that the check relies on.
         isWatching = false
       },
     }

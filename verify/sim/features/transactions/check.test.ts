@@ -16,7 +16,7 @@ const batch = (offset: number, producerId: number, what: string): Batch => ({
     : { entries: [{ offset, key: 'k', token: what }] }),
 })
 
-/** `a` commits an input, `b` turns it into an output and a row, and `c` is aborted. */
+/** Returns a valid history: transaction `a` commits an input record, `b` processes it, and `c` is aborted. */
 function sound() {
   const txn = (id: string, producerId: number, outcome: 'commit' | 'abort'): Transaction => ({
     id,

@@ -93,7 +93,7 @@ function checkRead({ history, records, writers, committed, fail }: Facts, read: 
     if (fate === 'commit' && offset >= from && offset < nextOffset && !offsets.has(offset)) {
       fail('lost-transaction', where, `the committed ${token} at ${offset} was skipped`)
     }
-    // The last stable offset is never below the log start.
+    // Excuse a last stable offset that DeleteRecords may have pushed past an open transaction.
     if (offset < lastStableOffset && endedAt >= highWatermark && lastStableOffset > trimmedBelow) {
       const text = `last stable offset ${lastStableOffset}, with ${token} open at ${offset}`
       fail('unstable-read', where, text)
@@ -153,7 +153,7 @@ function checkExactlyOnce({ history, records, committed, fail }: Facts): void {
   }
 }
 
-/** Compaction keeps the last committed record of each key. */
+/** Checks that each compacted topic holds the last committed record of each key. */
 function checkTables({ history, committed, fail }: Facts): void {
   const writes = [...committed].flatMap((txn) => txn.writes)
   for (const [name, entries] of history.tables) {

@@ -15,10 +15,10 @@ export interface Transaction {
   readonly version: 1 | 2
   readonly producerId: number
   readonly producerEpoch: number
-  /** The partition that its transactional id consumes. */
+  /** The input partition that this transactional id consumes. */
   readonly input: string
   readonly writes: PlacedWrite[]
-  /** The tokens of the records that it consumed. */
+  /** The tokens of the records that this transaction consumed. */
   readonly reads: string[]
   /** The input offset that the transaction committed, with its id as the offset's metadata. */
   offset?: number

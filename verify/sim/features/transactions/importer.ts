@@ -19,7 +19,7 @@ export async function runImporter(client: Client, history: History): Promise<voi
       transactionalId: TRANSACTIONAL_ID,
       transactionTimeoutMs: TIMEOUT_MS,
       timeoutMs: 1_500,
-      // Version 2 may not be active yet while the cluster is upgraded.
+      // Either force transaction version 1 or let the producer choose, because version 2 may be inactive during an upgrade.
       ...(chance.chance(0.5) ? { protocol: 1 } : {}),
       producer: { lingerMs: 0, requestTimeoutMs: 500, deliveryTimeoutMs: 1_500 },
     })

@@ -1,4 +1,4 @@
-// What the transaction feature does inside the partitions: it repeats old markers at the worst moment, and watches the orphan finder.
+// Instruments partitions for the transaction workload: it injects late duplicate markers, and reports orphaned transactions.
 
 import { PartitionTransactions } from '../../../../src/partition/transactions/participant.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
@@ -10,8 +10,8 @@ import type { World } from '../../world/world.ts'
 const LATE_SHARE = 0.1
 
 /**
- * Delivers a duplicate marker just after a later batch of its producer. A marker whose RPC timed out is resent, and the first copy
- * may arrive at any later time, but the simulated network rarely delays one for long enough. Returns the undo functions.
+ * Redelivers a transaction marker just after its producer's next batch. A retried marker RPC can cause this in production, but the
+ * simulated network rarely delays one long enough. Returns the undo functions.
  */
 export function repeatMarkersLate(world: World): (() => void)[] {
   const chance = world.simulation.chance.split('late markers')
@@ -34,7 +34,7 @@ export function repeatMarkersLate(world: World): (() => void)[] {
   ]
 }
 
-/** Reports any orphaned transaction. Only data loss explains one, and the orphan finder would hide other causes from the checker. */
+/** Reports every orphaned transaction that a partition aborts. Without data loss an orphan indicates a bug, which the abort would hide. */
 export function forbidOrphans(world: World): () => void {
   return replace(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
     const errorCode = await original(orphan)

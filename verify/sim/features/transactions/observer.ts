@@ -5,7 +5,7 @@ import { type Client, nameOf, type SimTopicPartition } from '../../client/client
 import { type Fetched, fetchOnce, offsetOf } from '../../client/fetch.ts'
 import type { History, OffsetRead } from './history.ts'
 
-/** The input partitions. Each is consumed by one transactional id and written to by all, so that reads could form a cycle. */
+/** The input partitions. One transactional id consumes each, and all write to each, so that the checker can detect read cycles. */
 export const INPUTS: readonly SimTopicPartition[] = [0, 1].map((partition) => ({ topic: 'events', partition }))
 /** The output partition, which has one record for each input record. */
 export const OUTPUT: SimTopicPartition = { topic: 'output', partition: 0 }

@@ -40,7 +40,7 @@ export class Processor {
     return this.#running.size === 0
   }
 
-  /** Starts an instance. The latest one is replaced when it ends; an earlier one is a zombie. */
+  /** Starts a new application instance, which turns any running one into a zombie. Only the latest instance is restarted when it exits. */
   start(): void {
     if (this.#world.phase === 'ending') return
     const serial = ++this.#latest
@@ -87,7 +87,7 @@ class Instance {
         this.#position = Math.max(0, read.offset)
       }
       await this.#transact(this.#position)
-      // Without a pause, the next transaction races with the markers of this one.
+      // Sometimes skip the pause, so that the next transaction races with this one's markers.
       if (chance.chance(0.6)) await this.#client.sleep(chance.between(20, 250) * world.plan.leisure)
     }
   }
@@ -110,7 +110,7 @@ class Instance {
     client.note(`begins ${txn.id}: v${txn.version}, producer ${txn.producerId}, epoch ${txn.producerEpoch}`)
     const isComplete = await this.#work(txn, position)
     await this.#perhapsStall()
-    // The last transaction is left open until it times out.
+    // At the end of the run, leave the transaction open so that the coordinator must time it out.
     if (world.phase === 'ending') return
     const outcome = isComplete && !client.misbehaves(0.2) ? 'commit' : 'abort'
     txn.asked = { outcome, atMs: world.nowMs }
@@ -136,7 +136,7 @@ class Instance {
     if (!(await this.#send(txn, chance.pick(INPUTS), fresh))) return false
     await this.#perhapsStall()
     const fetched = await readCommitted(this.#client, history, options.input, { from })
-    // Only a zombie is behind the log start.
+    // Abort if the position is below the log start offset, which can only happen to a zombie instance.
     if (fetched === 'trimmed') return false
     const entries = fetched?.entries.slice(0, RECORDS_MAX) ?? []
     txn.reads.push(...entries.map(({ token }) => token))
@@ -176,7 +176,7 @@ class Instance {
       world.count('zombies')
       this.#processor.start()
     }
-    // Near the timeout, the producer's EndTxn races with the coordinator's abort.
+    // Pause for about the transaction timeout, so that the producer's EndTxn races with the coordinator's abort.
     const { timeoutMs } = this.#processor.options
     await client.sleep(how === 'pause' ? timeoutMs + chance.between(-20, 250) : chance.between(0, 60))
   }

@@ -34,7 +34,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
       let formatting = false
       const { disk, random } = env
       const makeDirectory = (path: string): Promise<void> => {
-        // The directory id is the first random value drawn after this directory is created.
+        // Detect the creation of the journal directory, because the next random bytes drawn become the directory id.
         formatting ||= path.endsWith('/journal')
         return disk.makeDirectory(path)
       }
@@ -53,7 +53,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: 'second-cluster',
     what: 'R6: an emptied node takes those that formed a cluster without its directory for empty, and forms another one',
     nodes: 3,
-    // Node 1 is the one that would form the cluster.
+    // Wipe node 1, because it is the node that would form a new cluster.
     needs: { damages: ['wipe'], victim: 1 },
     plant: () => {
       const nodes = new WeakMap<Formation, ClusterNode>()

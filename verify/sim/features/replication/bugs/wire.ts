@@ -122,7 +122,6 @@ export const WIRE_BUGS: readonly Bug[] = [
         rewriteRequest(fetch, frame, asked, (body) => {
           if (body.maxWaitMs === 0 || ++count <= 10) return body
           waiting.add(asked.correlationId)
-          // The fetch then waits for its maximum time.
           const maxBytes = 0x7fff_ffff
           const topics = body.topics.map((topic) => ({
             ...topic,

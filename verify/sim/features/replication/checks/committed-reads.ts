@@ -10,7 +10,7 @@ import type { Problem } from '../../../world/problems.ts'
 export class CommittedReadsChecker {
   readonly #invariants: RaftInvariants
   readonly #report: (problem: Problem) => void
-  /** The ids of the topics that the history names without their id. */
+  /** Topic ids by name, for topics whose name in the history does not include the id. */
   readonly #topicIds = new Map<string, string>()
 
   constructor(invariants: RaftInvariants, report: (problem: Problem) => void) {

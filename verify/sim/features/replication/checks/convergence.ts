@@ -78,7 +78,7 @@ export async function compareReplicaBytes(workload: Workload): Promise<void> {
   for (const { id, replicas } of [...invariants.replicas(cluster.isAlive)]) {
     if (replicas.length < 2) continue
     if (id === workload.compactedLog) {
-      // Each replica compacts its copy on its own schedule.
+      // Check each compacted replica separately, because replicas compact at different times and their bytes differ.
       for (const { node, group } of replicas) {
         const check = healed(workload, () => checkCompactedReplica(workload, node, group))
         await workload.world.simulation.settle(check, { withinMs: READ_MS_MAX })
@@ -98,7 +98,7 @@ export async function compareReplicaBytes(workload: Workload): Promise<void> {
   }
 }
 
-/** Retries the read for a while, because a replica that finds corrupt bytes needs time to be healed by the others. */
+/** Retries the read for a while, because a replica that finds corrupt bytes needs time to repair them from other replicas. */
 async function healed<T>(workload: Workload, read: () => Promise<T>): Promise<T> {
   const untilMs = workload.world.simulation.nowMs + HEAL_MS_MAX
   for (;;) {

@@ -132,7 +132,7 @@ async function readPartition(client: Client, topic: string, incarnation: string,
     if (offset >= end) break
     last = await retrying(cluster, limits, () => fetchRaw(cluster, { topic, partition, offset }, incarnation))
     if (last.next > offset) continue
-    // A new leader knows its high watermark only after it has committed an entry of its own epoch.
+    // Retry, because a new leader knows its high watermark only after committing an entry in its own epoch.
     if (waits++ > CATCH_UP_WAITS) break
     await pause(client, 50)
   }

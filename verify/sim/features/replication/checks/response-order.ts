@@ -1,6 +1,6 @@
 // Checks a client's connections for violations that the client library would tolerate. Responses must be complete, in request order,
-// and never unsolicited. A producer must not get an out-of-order error for a batch that it sent before it learned of a retriable
-// error on an earlier one, because librdkafka then bumps its epoch and resends records that may already be in the log.
+// and never unsolicited. Batches in flight behind one that got a retriable error must not get an out-of-order error, because
+// librdkafka would bump its epoch and write duplicates.
 
 import type { Env } from '../../../../../src/env/env.ts'
 import type { Connection, ConnectionHandlers, Network } from '../../../../../src/env/network.ts'
@@ -94,10 +94,13 @@ const RETRIABLE: ReadonlySet<number> = new Set([
 
 /** Tracks the requests that were in flight on a connection when an earlier batch got a retriable error. */
 class Refusals {
-  /** Per partition, the ordinal of the last request that was in flight at such an error. */
+  /** For each partition, the number of the last request that was in flight when a batch got a retriable error. */
   readonly #followedTo = new Map<string, number>()
 
-  /** Describes a batch that was in flight behind a rejected one and still failed the sequence check. `sent` is the latest ordinal. */
+  /**
+   * Describes any batch in this response that wrongly got an out-of-order error after an earlier batch's retriable error. `sent` is
+   * the number of the latest request.
+   */
   earlyIn({ version, ordinal }: Asked, frame: Uint8Array, sent: number): string | undefined {
     const { body } = decodeResponse(APIS.Produce, version, frame)
     let early: string | undefined

@@ -173,7 +173,7 @@ async function grow(client: Client): Promise<void> {
   workload.partitions = Math.max(workload.partitions, found)
 }
 
-/** No value equals the default, because a lagging node may report the default before that same value was written. */
+/** The topic configs to alter, and their values. Defaults are avoided, because a stale read of the default would look like a new write. */
 const SETTINGS: readonly (readonly [string, readonly string[]])[] = [
   ['segment.bytes', ['8192', '65536', '1048576']],
   ['segment.ms', ['500', '60000']],

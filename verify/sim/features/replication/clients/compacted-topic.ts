@@ -32,7 +32,7 @@ export async function runCompactedTopicWriter(client: Client): Promise<void> {
   const producer = makeProducer(client, PLAN)
   const text = new TextEncoder()
   for (let serial = 0; workload.phase === 'working' || workload.phase === 'healed'; serial++) {
-    // Keys gradually fall out of use, because only a key that is never written again can be seen to reappear.
+    // Shift the key range over time, because a deleted key can only be seen to reappear if it is never written again.
     const key = `key ${Math.floor(serial / 20) + chance.below(KEYS)}`
     const value = chance.chance(0.4) ? null : `${client.name} ${serial} `.padEnd(VALUE_BYTES, '.')
     // Note the deletion before sending it, because a client that crashes never learns its outcome.
@@ -110,7 +110,7 @@ export async function digestOfLiveKeys(workload: Workload, group: ObservedGroup)
 }
 
 async function newestOfWhole(workload: Workload, group: ObservedGroup): Promise<Map<string, LastKeyWrite>> {
-  // Detected corruption may reset the log (law R5), even while it is being read.
+  // A read error is tolerated while the replica is incomplete, because detected corruption may reset its log at any time (law R5).
   const isWhole = (): boolean =>
     !group.raft.suspect && group.raft.commit.offset >= workload.world.invariants.committedOf(group.id)
   const newest = await newestOf(group).catch((error: unknown) => {

@@ -20,7 +20,7 @@ export async function runSessionWatcher(client: Client): Promise<void> {
     try {
       await watchOneLeader(client)
     } catch (error) {
-      // Leaders change and logs are trimmed. Other clients check that an error is justified.
+      // Ignore broker and network errors, which are expected during faults. Other clients check that they are justified.
       if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
     }
     await pause(client, 100)
@@ -36,7 +36,7 @@ async function watchOneLeader(client: Client): Promise<void> {
   const session = new FetchSession(cluster, { node, lane: 'main' })
   const reported = new Map<number, SessionFetchResult>()
   for (let round = 0; round < ROUNDS_PER_SESSION && workload.phase !== 'over'; round++) {
-    // As Java's consumer does with a partition whose records it has buffered.
+    // Occasionally omit partitions from the fetch, as the Java consumer does while it has buffered records for them.
     const wanted = new Map([...places].filter((_, i) => i === 0 || chance.chance(0.9)))
     const seen = await fetchWithoutSession(client, node, [...wanted.values()])
     const { partitions } = await session.fetch(wanted, {

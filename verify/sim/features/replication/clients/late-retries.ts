@@ -13,7 +13,7 @@ import { createTopicIncarnation } from './recreated-topics.ts'
 import { attempt, pause, type Client } from '../workload.ts'
 
 const PARTITION = 0
-/** Later Produce versions identify topics by id only. */
+/** The last Produce version that identifies topics by name. */
 const PRODUCE_VERSION_MAX = 12
 const REQUEST_MS_MAX = 1_500
 const TRY_MS_MAX = 3_000

@@ -1,6 +1,5 @@
-// Simulated clients that are each pinned to one node regardless of leadership, like a client with stale metadata or behind a proxy.
-// They read values that must not be stale (law R9) and write new ones, so that a deposed leader is read while its successor commits.
-// Each request is sent only once, so its outcome is known more precisely than for other clients.
+// Simulated clients that each talk to only one node, like a client with stale metadata. They test that a deposed leader serves no
+// stale reads (law R9). Each request is sent only once, so its outcome is known precisely.
 
 import { throwIfError } from '../../../../../src/client/client-error.ts'
 import type { BrokerConnection } from '../../../../../src/client/connection.ts'
@@ -19,7 +18,7 @@ import { attemptOnce, pause, TOPIC, type Client } from '../workload.ts'
 const GROUP = 'stayers'
 const REGISTER = `offset of ${GROUP}`
 const LATEST = -1
-/** Later Produce versions identify topics by id only. */
+/** The last Produce version that identifies topics by name. */
 const PRODUCE_VERSION_MAX = 12
 const OFFSETS_VERSION_MAX = 9
 const ANSWER_MS_MAX = 1_000
@@ -107,8 +106,7 @@ async function writeOffset(client: Client, connect: Connect): Promise<void> {
     const code = answer.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE
     throwIfError(code, 'the commit of an offset')
   })
-  // As in Kafka, no error code marks a commit as possibly applied. A commit that was appended but not finished gets the same
-  // NOT_COORDINATOR as one that was never appended, so every failure is indeterminate.
+  // Treat every failed commit as indeterminate, because NOT_COORDINATOR does not reveal whether the commit was appended.
   workload.recorder.end(begun, { ...body, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
 }
 

@@ -1,9 +1,8 @@
-// The batches of one partition in a simulated producer that is less careful than Chronik's own client. This decides which batch is
-// sent next, and with which sequence. librdkafka and the Java client differ after a failure:
+// The send queue of one partition in a producer that imitates librdkafka or the Java client. It decides which batch is sent next, and
+// with which sequence. The two clients differ after a failure:
 //
-// - librdkafka sends nothing until all in-flight requests are answered, including those to a former leader, and then resends
-//   everything at once. It bumps its epoch on any out-of-order error. A batch that awaits a retry counts as written once a later
-//   batch is, because the broker would otherwise have rejected the later one.
+// - librdkafka waits for all in-flight responses and then resends everything. It bumps its epoch on any out-of-order error. It treats
+//   a batch that awaits a retry as written once a later batch is acknowledged.
 // - The Java client retries failed batches one by one, and sends new batches to a new leader at once. It bumps its epoch only if the
 //   out-of-order batch is the next expected one.
 //
@@ -139,8 +138,8 @@ export class Pipeline {
   }
 
   /**
-   * Begins a new epoch. After a gap of their own making, real clients resend possibly written batches, and may duplicate them
-   * whatever the broker does. This producer abandons such batches, so that any duplicate in the log is the broker's fault.
+   * Bumps the producer epoch. If the producer itself caused a sequence gap, batches with an unknown outcome are abandoned instead of
+   * resent, so that any duplicate in the log is the broker's fault.
    */
   #beginEpoch(): void {
     if (this.#ownGap) {

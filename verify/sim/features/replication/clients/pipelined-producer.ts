@@ -1,5 +1,5 @@
-// A simulated producer that handles its batches like librdkafka or the Java client (`pipeline.ts`), which are less careful than
-// Chronik's own client. A wrong response therefore has the effect that it would have for users: duplicated or reordered records.
+// A simulated producer that retries like librdkafka or the Java client (`pipeline.ts`). A wrong broker response then causes the
+// duplicated or reordered records that real users would see.
 
 import type { Timer } from '../../../../../src/env/env.ts'
 import { ProduceBatch, type ProducedRecordMetadata } from '../../../../../src/client/producer/produce-batch.ts'
@@ -32,7 +32,7 @@ export class PipeliningProducer {
     this.#client = client
     this.#options = options
     this.#manner = manner
-    // In non-idempotent mode, the sender waits for a response even if the leader has changed meanwhile.
+    // Use the sender's non-idempotent mode, so that it waits for each response even after a leader change, as the imitated clients do.
     this.#sender = new ProduceSender(client.cluster, { ...options, idempotent: false })
     this.#identity = new ProducerIdSource(client.cluster, options, {
       changed: () => this.#pump(),

@@ -45,7 +45,7 @@ function optionsOf(plan: Settings): ProducerOptions {
 }
 
 export async function runProducer(client: Client, plan: ProducerPlan): Promise<void> {
-  // Version 0.1.0 either accepts the batches that follow a rejected one, or fails them as out of order.
+  // Use Chronik's own producer with version 0.1.0, which mishandles pipelined batches that follow a rejected one.
   const isCareful = plan.manner === 'chronik' || client.workload.world.plan.release === FIRST_RELEASE
   const producer = isCareful ? makeProducer(client, plan) : new PipeliningProducer(client, optionsOf(plan), plan.manner)
   const lane = isCareful ? plan : { ...plan, pauseMs: plan.pauseMs * BURST_FACTOR }

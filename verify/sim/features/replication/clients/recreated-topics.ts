@@ -56,7 +56,7 @@ async function live(client: Client, producer: Producer, topic: string): Promise<
   await recordTopicList(client, [topic])
   // Some topics are kept for the final read.
   if (chance.chance(0.2)) return false
-  // An indeterminate offset commit may still take effect, on the next topic of this name.
+  // Do not reuse the name after an offset commit with an unknown outcome, which could still be applied to the re-created topic.
   return (await removeTopic(client, topic, incarnation)) && committed
 }
 
@@ -127,7 +127,7 @@ async function readAll(client: Client, topic: string, incarnation: string): Prom
       }
       return records
     }
-    // Each read starts from the beginning, so the history treats it as a separate process.
+    // Use a new process name for each read, so that the checker does not see reading from the start as going backwards.
     const reading = { ...client, name: `${client.name}/${incarnation}/${partition}` }
     const records = await recordQuery(reading, call, (read) => ({ kind: 'poll', records: read }))
     if (records === undefined) return false

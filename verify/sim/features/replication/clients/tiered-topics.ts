@@ -47,7 +47,7 @@ export async function runTieredTopicWriter(client: Client): Promise<void> {
 /** Produces filler records, so that segments roll. */
 async function fill(client: Client, place: Place, until: { readonly over: boolean }): Promise<void> {
   const { chance } = client
-  // The filler is a separate process in the history, because it runs concurrently with the resends.
+  // Give the filler producer its own process name in the history, because it runs concurrently with the resends.
   const filler = { ...client, name: `${client.name}-filler` }
   const producer = makeProducer(client, PLAN)
   for (let serial = 0; isStillProducing(client) && !until.over; serial++) {
